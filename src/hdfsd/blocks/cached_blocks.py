@@ -67,7 +67,7 @@ class CachedBlocks:
         self._blocks: dict[BlockId, _CachedBlock] = {}
         self._nodes: dict[DataNode, _NodeCache] = {}
         self._rounds = 0
-        """The number of times that `assign` was started."""
+        """The number of times that `assign` was started or had to end."""
 
     def __len__(self) -> int:
         """Returns the number of blocks that are cached or shall be."""
@@ -124,6 +124,7 @@ class CachedBlocks:
 
     def drop_work(self) -> None:
         """Drops the work of all DataNodes, because another NameNode decides now."""
+        self._rounds += 1
         for node, own in self._nodes.items():
             for block_id in [*own.to_cache.blocks, *own.to_uncache.blocks]:
                 self._cancel(block_id, node, caching=True)

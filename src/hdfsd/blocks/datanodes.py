@@ -39,6 +39,27 @@ MAINTENANCE = (
 )
 
 
+class Scan(RowSet):
+    """A storage's full report in progress, with the rows that it or newer messages have shown.
+
+    The report describes the storage at one moment, but its work pauses. Every event that overtakes
+    the report either leaves a note here, or ends it by replacing `Storage.scan`.
+    """
+
+    __slots__ = ("has_failed", "is_fresh", "last_message", "newer_ids")
+
+    def __init__(self, *, is_fresh: bool = False, last_message: int = 0) -> None:
+        super().__init__()
+        self.is_fresh = is_fresh
+        """Whether the DataNode knew of this NameNode's last failover when it made the report."""
+        self.last_message = last_message
+        """The number of the last queued message that is older than the report."""
+        self.has_failed = False
+        """Whether the storage has failed since, even if it has come back."""
+        self.newer_ids: set[int] = set()
+        """The blocks that newer incremental reports have named."""
+
+
 class Storage:
     """One volume of one DataNode; `index` is its number in block rows."""
 
@@ -74,8 +95,7 @@ class Storage:
         self.block_pool_used = self.non_dfs_used = 0
         self.mount = ""
         self.rows = RowSet()
-        self.scan: RowSet | None = None
-        """The rows seen by the full report being processed."""
+        self.scan: Scan | None = None
         self.deleted_replicas: PagedDict[Deletion] = PagedDict()
         """Replicas of deleted blocks and outdated replicas, which were found while this NameNode
         gave no commands. If no other NameNode has deleted them, this one will."""
@@ -86,7 +106,13 @@ class Storage:
         (blockContentsStale)."""
         self.heartbeat_since_failover = False
 
-    def update(self, report: hdfs.StorageReportProto) -> None:
+    @property
+    def is_lost(self) -> bool:
+        """Whether the storage has failed or its DataNode is dead. It must then get no replica,
+        because the removal of its replicas may have passed that row."""
+        return self.failed or not self.node.alive
+
+    def update(self, report: hdfs.StorageReportProto, *, is_lifeline: bool = False) -> None:
         self.capacity = report.capacity
         self.dfs_used = report.dfsUsed
         self.remaining = report.remaining
@@ -99,7 +125,8 @@ class Storage:
         )
         self.mount = report.mount
         self.failed = report.failed
-        self.heartbeat_since_failover = True
+        # The reply to a lifeline does not tell the DataNode which NameNode is active.
+        self.heartbeat_since_failover |= not is_lifeline
 
     def clear_statistics(self) -> None:
         """Resets the figures of a dead node's storage (DatanodeDescriptor.resetBlocks)."""
@@ -109,6 +136,8 @@ class Storage:
     def stale_after_failover(self) -> None:
         self.heartbeat_since_failover = False
         self.contents_stale = True
+        if self.scan is not None:
+            self.scan.is_fresh = False
 
     def want_report_if_stale(self) -> None:
         """Requests a full report, once, if the last one was made before the failover."""
@@ -117,8 +146,9 @@ class Storage:
 
     def reported(self) -> None:
         """Call this after a full report was processed completely."""
-        if self.heartbeat_since_failover:
+        if self.heartbeat_since_failover and (self.scan is None or self.scan.is_fresh):
             self.contents_stale = False
+        self.scan = None
         self.report_count += 1
 
     def __str__(self) -> str:
@@ -477,7 +507,7 @@ class DataNodeRegistry:
         node.last_update_ms = node.scheduled_rolled_ms = now_ms
         for storage in node.storages.values():
             # Its contents may have changed meanwhile (DatanodeDescriptor.updateRegInfo).
-            storage.report_count = 0
+            storage.report_count, storage.scan = 0, None
         for name in dict.fromkeys((node.ip, node.host)):
             self._by_host.setdefault(name, []).append(node)
         self.node_changed(node)
@@ -592,6 +622,8 @@ class DataNodeRegistry:
         request: datanode.HeartbeatRequestProto,
         now_ms: int,
         wall_ms: int,
+        *,
+        is_lifeline: bool = False,
     ) -> list[Storage]:
         """Updates the statistics; returns the storages that have just failed (reported as failed,
         or no longer reported at all)."""
@@ -611,7 +643,7 @@ class DataNodeRegistry:
         reported = set()
         for report in request.reports:
             storage = self.storage(node, _storage_of(report))
-            storage.update(report)
+            storage.update(report, is_lifeline=is_lifeline)
             reported.add(storage.storage_id)
         for storage_id, storage in node.storages.items():
             if storage_id not in reported:
@@ -619,6 +651,8 @@ class DataNodeRegistry:
         failed = [s for s_id, s in node.storages.items() if s.failed and s_id not in before]
         for storage in failed:
             self.events.add(STORAGE_FAILED, node, storage.storage_id, storage.rows.count)
+            if storage.scan is not None:
+                storage.scan.has_failed = True
         self.node_changed(node)
         return failed
 

@@ -12,11 +12,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 import numpy as np
 
 from hdfsd.base.errors import DisallowedDatanode
 from hdfsd.base.ids import BlockId, InodeId
+from hdfsd.base.priorities import steps_while
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
 from hdfsd.blocks.columns.table import STEP_ROWS, Numbers
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, describe
@@ -142,6 +144,7 @@ class Decommission:
             self._next_check_ms = 0
         elif self._is_maintained(node):
             self._start_maintenance(node)
+        self._end_check(node)
 
     def check_again(self) -> None:
         """Call this when the NameNode becomes active. As a standby it may have decommissioned
@@ -156,7 +159,13 @@ class Decommission:
             for storage in targets:
                 self._hold_back(storage.node)
 
+    def _end_check(self, node: DataNode) -> None:
+        """Ends a check of the node that has paused (`_check_node`)."""
+        if node in self._waiting:
+            self._waiting[node] = replace(self._waiting[node])
+
     def _hold_back(self, node: DataNode) -> None:
+        self._end_check(node)
         if node.alive and node.admin_state in _PENDING_STATE:
             self._set_state(node, _PENDING_STATE[node.admin_state])
             self._waiting[node] = Leaving(self._datanodes.now_ms)
@@ -214,6 +223,8 @@ class Decommission:
         """Finds out which DataNodes have no more blocks that only they have. Call this after
         startup safe mode."""
         self._end_maintenance()
+        if self.abandoned:
+            yield  # The caller removes these replicas, which would now count as live.
         while self._returned:
             nodes, self._returned = self._returned[:STEP_NODES], self._returned[STEP_NODES:]
             for rows in _batches(nodes):
@@ -225,9 +236,7 @@ class Decommission:
         self._next_check_ms = now_ms + self._settings.decommission_interval_ms
         checked = self._visited = 0
         for node in list(self._waiting):
-            yield from self._recheck(node)
-            if node in self._waiting and not self._waiting[node].blocks:
-                yield from self._check_all(node)
+            yield from self._check_node(node)
             if (leaving := self._waiting.get(node)) is not None:
                 leaving.count(now_ms)
                 checked += len(leaving.blocks) or node.num_blocks
@@ -281,11 +290,19 @@ class Decommission:
         self._visited = 0 if is_full else self._visited + blocks
         return is_full
 
-    def _recheck(self, node: DataNode) -> Iterator[None]:
+    def _check_node(self, node: DataNode) -> Iterator[None]:
+        """Checks the node once. Every event that could make a finding wrong replaces the node's
+        record in `_waiting`, which ends a check that has paused."""
+        for walk in self._recheck, self._check_all:
+            if (before := self._waiting.get(node)) is not None:
+                is_current = partial(self._has_record, node, before)
+                yield from steps_while(is_current, walk(node, before))
+
+    def _has_record(self, node: DataNode, leaving: Leaving) -> bool:
+        return self._waiting.get(node) is leaving
+
+    def _recheck(self, node: DataNode, before: Leaving) -> Iterator[None]:
         """Drops blocks that have enough other replicas by now."""
-        before = self._waiting.get(node)
-        if before is None:
-            return
         leaving = before.anew()
         for start in range(0, len(before.blocks), STEP_ROWS):
             ids = np.array(before.blocks[start : start + STEP_ROWS], np.int64)
@@ -295,31 +312,34 @@ class Decommission:
             yield from self._check_singly(node, others, leaving)
             if self._ends_step(len(ids)):
                 yield
-        if node in self._waiting:
-            self._waiting[node] = leaving
+        self._waiting[node] = leaving
 
-    def _check_all(self, node: DataNode) -> Iterator[None]:
-        """Orders copies of all blocks that need some. If no block does, the DataNode has left
-        service."""
-        leaving = self._waiting[node].anew()
-        was_known, losses = self._is_known(node), self._datanodes.lost_storage_count
-        yield from self._evaluate(node, leaving)
-        if node not in self._waiting:
+    def _check_all(self, node: DataNode, before: Leaving) -> Iterator[None]:
+        """Orders copies of all blocks that need some, unless such blocks are known. If no block
+        needs any, the DataNode has left service."""
+        if before.blocks:
             return
-        # This walk must not pause: a block that is completed meanwhile would escape both walks.
+        # During a pause, a first report, a loss or the end of a write may concern rows that the
+        # walk has passed. Open blocks are therefore checked before it too.
+        was_known, losses = self._is_known(node), self._datanodes.lost_storage_count
+        self._check_open(node, earlier := before.anew())
+        yield from self._evaluate(node, leaving := before.anew())
+        self._check_open(node, leaving)
+        self._waiting[node] = leaving
+        is_current = was_known and losses == self._datanodes.lost_storage_count
+        if not (earlier.blocks or leaving.blocks) and is_current and self._is_known(node):
+            del self._waiting[node]
+            entering = node.admin_state == _States.ENTERING_MAINTENANCE
+            self._set_state(node, _States.IN_MAINTENANCE if entering else _States.DECOMMISSIONED)
+        if self._ends_step(2 * len(self._blocks.open)):
+            yield
+
+    def _check_open(self, node: DataNode, leaving: Leaving) -> None:
+        """Checks the blocks that are being written to the node. This walk must not pause."""
         for row, construction in self._blocks.open.items():
             for replica in construction.replicas or construction.outdated:
                 if replica.storage.node is node and not self._blocks.holds(row, replica.storage):
                     self._check_block(node, self._blocks.block_id(row), leaving)
-        self._waiting[node] = leaving
-        # A first report or a loss during a pause may concern blocks that the walk had passed.
-        is_current = was_known and losses == self._datanodes.lost_storage_count
-        if not leaving.blocks and is_current and self._is_known(node):
-            del self._waiting[node]
-            entering = node.admin_state == _States.ENTERING_MAINTENANCE
-            self._set_state(node, _States.IN_MAINTENANCE if entering else _States.DECOMMISSIONED)
-        if self._ends_step(len(self._blocks.open)):
-            yield
 
     def _is_known(self, node: DataNode) -> bool:
         """Returns whether all replicas of the node are in the map. The replicas of a dead node are

@@ -212,6 +212,8 @@ class BlockManager:
     def _remove_lost_replicas(self) -> Generator[None, None, None]:
         """Ends when the map has no lost replicas. Several callers share the steps."""
         while True:
+            self.losses.storages += self.decommission.abandoned
+            self.decommission.abandoned.clear()
             self._removal = self._removal or self.losses.remove_lost_replicas()
             try:
                 next(self._removal)
@@ -226,14 +228,8 @@ class BlockManager:
             return
         yield from self._remove_lost_replicas()
         for _ in self.decommission.check(now_ms):
-            self._lose_abandoned()
             yield
             yield from self._remove_lost_replicas()
-        self._lose_abandoned()
-
-    def _lose_abandoned(self) -> None:
-        while self.decommission.abandoned:
-            self.losses.storages.append(self.decommission.abandoned.pop())
 
     def _tidy_deletions(self, now_ms: int) -> Generator[None, None, None]:
         yield from self.redundancy.removals.free_cancelled_deletions()
@@ -252,7 +248,7 @@ class BlockManager:
     def _find_deletions(self, now_ms: int) -> Generator[None, None, None]:
         if self.lifecycle.sends_commands:
             self.lifecycle.find_dropped_deletions(now_ms)
-            yield from self.reconciler.delete_abandoned_replicas()
+            yield from self._order(self.reconciler.delete_abandoned_replicas())
             yield from self.redundancy.rescan_postponed()
 
     def _order(self, steps: Iterator[None]) -> Generator[None, None, None]:

@@ -139,15 +139,15 @@ class MetaSave:
 
     def _corrupt(self) -> Lines:
         blocks = self._blocks.blocks
-        for number, (row, marks) in enumerate(list(blocks.corrupt.items()), 1):
+        for number, row in enumerate(list(blocks.corrupt), 1):
             for storage in blocks.holders(row):
-                if storage.index in marks:
+                if (mark := blocks.corrupt_mark(row, storage)) is not None:
                     self.lines.append(
                         f"Block={blocks.block(row)}\tSize={blocks.length(row)}"
                         f"\tNode={storage.node.xfer_address}\tStorageID={storage.storage_id}"
                         f"\tStorageState={'FAILED' if storage.failed else 'NORMAL'}"
                         f"\tTotalReplicas={len(blocks.holders(row))}"
-                        f"\tReason={marks[storage.index].reason.value}"
+                        f"\tReason={mark.reason.value}"
                     )
             if number % STEP_LINES == 0:
                 yield

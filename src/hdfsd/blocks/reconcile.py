@@ -10,9 +10,9 @@ BlockManager.processReportedBlock and BlockManagerSafeMode.checkBlocksWithFuture
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections import deque
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import chain
 
 import numpy as np
 
@@ -29,11 +29,10 @@ from hdfsd.blocks.blockmap import (
 )
 from hdfsd.blocks.columns.reported import Replicas, batches_of, compare
 from hdfsd.blocks.columns.table import STEP_ROWS, Keys, Mask, Numbers, among, packed
-from hdfsd.blocks.datanodes import DataNode, Storage
+from hdfsd.blocks.datanodes import DataNode, Scan, Storage
 from hdfsd.blocks.grown_replicas import GrownReplicas
 from hdfsd.blocks.queued_messages import QueuedMessage, QueuedMessages
 from hdfsd.blocks.repair.redundancy import Redundancy, cost_of
-from hdfsd.blocks.rowset import RowSet
 from hdfsd.erasure.layout import group_id
 from hdfsd.wire.messages import datanode
 from hdfsd.wire.replica_state import ReplicaState
@@ -73,7 +72,7 @@ class Reconciler:
         self.without_writer: Container[int] = ()
         """The unfinished blocks of deleted files. Only a recovery can raise their stamps, and
         Hadoop forgets such a stamp when it replays our edits, so they are never from the future."""
-        self._abandoned_replicas: list[tuple[BlockId, WrittenReplica]] = []
+        self._abandoned_replicas: deque[tuple[BlockId, WrittenReplica]] = deque()
         """Outdated replicas of complete blocks, on DataNodes that dropped out of the pipeline."""
 
     @property
@@ -277,6 +276,8 @@ class Reconciler:
             storage, block, state = message.storage, message.block, message.state
             if storage.failed:
                 continue  # The storage has failed since the report, and its replicas are lost.
+            if storage.scan is not None and message.number <= storage.scan.last_message:
+                continue  # A newer full report is in progress, and would keep what is added now.
             if state is None:
                 self.replica_deleted(storage, block)
             elif state != ReplicaState.FINALIZED or not self.store_ordinary(
@@ -409,8 +410,9 @@ class Reconciler:
         such a DataNode may refuse a copy of the block, and its next full report may be hours away.
         This runs some time after a block is complete, because the participants of a block recovery
         report their updated replicas only then."""
-        waiting, self._abandoned_replicas = self._abandoned_replicas, []
-        for number, (block_id, old) in enumerate(waiting, 1):
+        waiting = self._abandoned_replicas
+        for number in range(1, len(waiting) + 1):
+            block_id, old = waiting.popleft()
             row, storage = self._blocks.replica_row(block_id), old.storage
             if row == NO_ROW:
                 self._redundancy.removals.delete_unfinished(storage, old.block(block_id))
@@ -430,60 +432,78 @@ class Reconciler:
     def full_report(
         self, storage: Storage, report: datanode.StorageBlockReportProto
     ) -> Iterator[None]:
-        """Processes the full report of a storage, in steps of limited work. Replicas that the
-        map has but the report lacks are removed, and so are the storage's earlier queued messages.
+        """Works like `full_reports` for one storage."""
+        return self.full_reports({storage: report})
 
-        Raises UnregisteredNode if the node dies, registers again or begins another report of the
+    def full_reports(
+        self, reports: Mapping[Storage, datanode.StorageBlockReportProto]
+    ) -> Iterator[None]:
+        """Processes the full reports of some storages, in steps of limited work. Replicas that the
+        map has but a report lacks are removed, and so are the storage's earlier queued messages.
+        The rest of a report is skipped if its storage fails.
+
+        Raises UnregisteredNode if the node dies, registers again or begins another report of a
         storage meanwhile. Raises IOFault for an invalid report; no replica is removed then.
         """
-        registration = storage.node.registrations
-        scan = storage.scan = RowSet()
-        work = 0
-        for cost in self._reconcile(storage, scan, report):
-            work += cost or STEP_REPLICAS
-            if work >= STEP_REPLICAS:
-                yield
-                _check_current(storage, scan, registration)
-                work = 0
-        storage.scan = None
-        storage.reported()
+        queues = self.queued_messages, self.grown
+        last = queues[0].last_number = queues[1].last_number = max(q.last_number for q in queues)
+        scans, work = {}, 0
+        for one in reports:
+            if not one.failed:
+                fresh = one.heartbeat_since_failover
+                one.scan = scans[one] = Scan(is_fresh=fresh, last_message=last)
+        try:
+            for storage, scan in scans.items():
+                costs = self._reconcile(storage, scan, reports[storage])
+                while _may_continue(storage, scan):
+                    if (cost := next(costs, None)) is None:
+                        storage.reported()
+                        break
+                    if (work := work + cost) >= STEP_REPLICAS:
+                        yield
+                        work = 0
+        finally:
+            for storage, scan in scans.items():
+                if storage.scan is scan:
+                    storage.scan = None
 
     def _reconcile(
-        self, storage: Storage, scan: RowSet, report: datanode.StorageBlockReportProto
-    ) -> Iterator[int | None]:
-        """Does the work of `full_report`. Yields the cost of each part, or None for a step."""
-        redundancy = self._redundancy
-        before, missing = storage.rows.copy(), storage.deleted_replicas.copy()
-        last_numbers = {one: one.last_number for one in (self.queued_messages, self.grown)}
+        self, storage: Storage, scan: Scan, report: datanode.StorageBlockReportProto
+    ) -> Iterator[int]:
+        """Does the work for one storage, and yields the cost of each part."""
+        redundancy, deleted = self._redundancy, storage.deleted_replicas
+        missing = deleted.copy()
         for replicas in batches_of(report, STEP_ROWS):
             added, is_left = self._take_matching(storage, scan, replicas, missing)
-            yield from redundancy.note_reported(added)
+            yield from (STEP_REPLICAS for _ in redundancy.note_reported(added))
             for block_id, length, stamp, state in replicas.chosen(is_left):
                 block = Block(BlockId(block_id), length, GenStamp(stamp))
-                if not self._is_known(storage, scan, block, state):
+                if not (block_id in scan.newer_ids or self._is_known(storage, scan, block, state)):
                     self.process_replica(storage, block, state)
                     missing.discard(block_id)
                 yield cost_of(block_id)
             yield len(is_left)
-        for batch in before.minus(scan).batches(STEP_ROWS):
+        for batch in storage.rows.minus(scan).batches(STEP_ROWS):
             rows = np.array([row for row in storage.rows.among(batch) if row not in scan], np.int64)
-            yield from redundancy.keep_replicas(rows, redundancy.table.slots_except([storage]))
+            kept = redundancy.table.slots_except([storage])
+            yield from (STEP_REPLICAS for _ in redundancy.keep_replicas(rows, kept))
             yield len(batch)
-        for block_id in missing:
-            storage.deleted_replicas.discard(block_id)
+        for block_id, deletion in missing.items():
+            if deleted.get(block_id) is deletion and block_id not in scan.newer_ids:
+                deleted.discard(block_id)
             yield 1
-        for _ in chain(*(one.drop_up_to(last, storage) for one, last in last_numbers.items())):
-            yield 1
-        yield from redundancy.removals.requeue_deletions(storage)
+        for queue in self.queued_messages, self.grown:
+            yield from (1 for _ in queue.drop_up_to(scan.last_message, storage))
+        yield from (STEP_REPLICAS for _ in redundancy.removals.requeue_deletions(storage))
 
     def _take_matching(
-        self, storage: Storage, scan: RowSet, replicas: Replicas, missing: Keys
+        self, storage: Storage, scan: Scan, replicas: Replicas, missing: Keys
     ) -> tuple[Numbers, Mask]:
         """Records the replicas that equal their blocks, and that no queued work concerns. Returns
         the rows of those that are new, and which replicas are left for `process_replica`."""
         table, ids, deletions = self._redundancy.table, replicas.ids, storage.node.invalidate
         rows, is_known, is_new = compare(table, storage, replicas)
-        is_free = ~among(ids, self.queued_messages.block_ids)
+        is_free = ~among(ids, self.queued_messages.block_ids, scan.newer_ids)
         is_known &= is_free
         if is_new.any():
             is_new &= is_free & (replicas.stamps <= self.gen_stamp_seen)
@@ -499,7 +519,7 @@ class Reconciler:
         scan.add_all(packed(rows[is_taken]))
         return rows[is_new], ~is_taken
 
-    def _is_known(self, storage: Storage, scan: RowSet, block: Block, state: int) -> bool:
+    def _is_known(self, storage: Storage, scan: Scan, block: Block, state: int) -> bool:
         """Returns whether the map has exactly this replica, and records it in `scan` if so."""
         blocks = self._blocks
         row = blocks.replica_row(block.block_id)
@@ -516,10 +536,11 @@ class Reconciler:
         return True
 
 
-def _check_current(storage: Storage, scan: RowSet, registration: int) -> None:
-    node = storage.node
-    if storage.scan is not scan or node.registrations != registration or not node.registered:
+def _may_continue(storage: Storage, scan: Scan) -> bool:
+    """Returns False if the storage has failed. An error would make Hadoop's DataNode stop."""
+    if storage.scan is not scan or not storage.node.registered:
         raise UnregisteredNode(
             f"The full report of {storage} is outdated: its DataNode has registered again, died or"
             " begun another report"
         )
+    return not scan.has_failed

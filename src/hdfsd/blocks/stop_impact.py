@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Collection, Generator
 from dataclasses import dataclass
+from itertools import chain
 
+from hdfsd.base.ids import BlockId
 from hdfsd.blocks.datanodes import DataNode
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.config.second_replica import pipeline_min
@@ -48,27 +50,21 @@ def stop_impact(
     impact.unreported = sum(not node.has_reported for node in leaving)
     if any(node.in_service for node in leaving):
         impact.needed = _pipeline_min(manager.settings.default_replication)
-    lost: set[int] = set()
-
-    def check(row: int) -> None:
-        if not _is_readable(manager, row, staying):
-            lost.add(row)
-            impact.example = f"blk_{blocks.block_id(row)}"
-
-    for storage in [storage for node in leaving for storage in node.storages.values()]:
-        for number, row in enumerate(storage.rows):
-            if number % STEP_BLOCKS == 0:
-                yield
-            if blocks.holds(row, storage) and not blocks.is_corrupt(row, storage):
-                check(blocks.owner(row))
-    for number, part in enumerate(list(blocks.open) if leaving else ()):
+    lost: set[BlockId] = set()
+    # Both kinds of rows are taken at once: during a pause, an open block may become complete.
+    rows = [storage.rows.copy() for node in leaving for storage in node.storages.values()]
+    for number, part in enumerate(chain(list(blocks.open) if leaving else (), *rows)):
         if number % STEP_BLOCKS == 0:
             yield
-        if part in blocks.open and any(one.node in leaving for one in blocks.expected(part)):
-            check(row := blocks.owner(part))
-            layout = blocks.layout(row)
+        row, layout = blocks.owner(part), blocks.layout(blocks.owner(part))
+        is_written = part in blocks.open and any(s.node in leaving for s in blocks.expected(part))
+        if is_written:
             needed = layout.data_units if layout else _pipeline_min(blocks.replication(row))
             impact.needed = max(impact.needed, needed)
+        if is_written or any(one.node in leaving for one in blocks.good_holders(part)):
+            if not _is_readable(manager, row, staying):
+                lost.add(blocks.block_id(row))
+                impact.example = f"blk_{blocks.block_id(row)}"
     impact.unreadable = len(lost)
     return impact
 

@@ -189,6 +189,25 @@ def test_a_long_report_that_is_outdated_is_dropped(world, event):
     assert world.holders(blocks[-1]) == ["a"]
 
 
+@pytest.mark.parametrize("comes_back", [False, True])
+def test_the_report_of_a_disk_ends_when_the_disk_fails(world, comes_back: bool) -> None:
+    blocks = [world.add_block(number, replication=1) for number in range(2 * STEP_ROWS)]
+    world.add_node("a", storages=2)
+    rows = [(one.block_id, one.num_bytes, one.gen_stamp, 0) for one in blocks]
+    request = world.report_request("a", rows[1:])
+    request.reports.extend(world.report_request("a", rows[:1], storage=1).reports)
+    steps = world.manager.reports.process_report(request, world.now_ms, 0)
+    next(steps)
+    world.heartbeat("a", failed=[0])
+    world.tick()
+    if comes_back:
+        world.heartbeat("a")
+    list(steps)
+    world.tick()
+    assert [world.storage("a", index).rows.count for index in (0, 1)] == [0, 1]
+    assert world.manager.redundancy.needed.missing_count == STEP_ROWS
+
+
 def test_a_new_report_clears_a_stamp_mismatch_but_not_a_bad_checksum(world):
     what = world.add_block()
     world.add_node("a")

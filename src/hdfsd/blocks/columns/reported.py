@@ -87,14 +87,16 @@ def compare(table: BlockTable, storage: Storage, replicas: Replicas) -> tuple[Nu
         return np.frombuffer(found, np.int64), verdicts == _KNOWN, verdicts == _NEW
     rows = table.replica_rows(replicas.ids)
     matches = (rows != NO_ROW) & (replicas.states == int(ReplicaState.FINALIZED))
-    if not matches.any():
-        return rows, matches, matches.copy()
-    # NO_ROW reads the last row, whose values are then ignored.
-    holders, ordered = table.holders(rows), np.sort(rows)
-    matches &= table.are_complete(rows) & ~table.are_unclear(rows, holders)
-    matches &= table.stamps(rows) == replicas.stamps
-    matches &= table.lengths(rows) == replicas.lengths
-    matches &= ~among(rows, set(ordered[1:][ordered[1:] == ordered[:-1]].tolist()))
+    is_known, is_new = np.zeros((2, len(rows)), np.bool_)
+    if not len(at := matches.nonzero()[0]):
+        return rows, is_known, is_new
+    some, ordered = rows[at], np.sort(rows)
+    holders = table.holders(some)
+    matches = table.are_complete(some) & ~table.are_unclear(some, holders)
+    matches &= table.stamps(some) == replicas.stamps[at]
+    matches &= table.lengths(some) == replicas.lengths[at]
+    matches &= ~among(some, set(ordered[1:][ordered[1:] == ordered[:-1]].tolist()))
     slot = np.array(storage.index + 1)
-    is_on_node = (table.node_numbers(holders) == table.node_numbers(slot)).any(0)
-    return rows, matches & (holders == slot).any(0), matches & ~is_on_node
+    is_known[at] = matches & (holders == slot).any(0)
+    is_new[at] = matches & (table.node_numbers(holders) != table.node_numbers(slot)).all(0)
+    return rows, is_known, is_new

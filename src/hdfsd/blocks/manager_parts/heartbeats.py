@@ -67,8 +67,6 @@ class Heartbeats:
         node, replaced = self._datanodes.register(registration, ip, now_ms)
         for old in replaced:
             self._losses.remove_node(old, f"the DataNode {node.uuid} has taken its address")
-        for storage in node.storages.values():
-            storage.scan = None
         copies = node.transfers.copy(), node.reconstructions.copy()
         self._redundancy.removals.cancel_work(node)
         if not has_restarted:
@@ -175,7 +173,8 @@ class Heartbeats:
         """Processes a heartbeat that gets no commands. A lifeline of an unknown node is ignored."""
         node = self._datanodes.find_registered(request.registration)
         if node is not None:
-            self._losses.storages.extend(self._datanodes.heartbeat(node, request, now_ms, wall_ms))
+            failed = self._datanodes.heartbeat(node, request, now_ms, wall_ms, is_lifeline=True)
+            self._losses.storages.extend(failed)
 
     def connected(self, uuid: str, link: object) -> None:
         """Records that a registered DataNode uses this connection."""

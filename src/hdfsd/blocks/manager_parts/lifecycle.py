@@ -37,6 +37,8 @@ class BlockLifecycle:
         self._safe_mode = safe_mode
         self._decommission = decommission
         self.active = False
+        self.role_changes = 0
+        """The number of transitions so far. Work that has paused may have missed two of them."""
         self.loaded_ms = 0
         """The time at which image and edits were loaded."""
         self.datanodes_until_ms = 0
@@ -66,6 +68,7 @@ class BlockLifecycle:
         queues; run them in the background (namenode.state.background_work)."""
         self._datanodes.now_ms = now_ms
         self.active, self._active_since_ms = True, now_ms
+        self.role_changes += 1
         self._reconciler.standby = False
         self._redundancy.clear()
         self._datanodes.stale_after_failover()
@@ -103,6 +106,7 @@ class BlockLifecycle:
     def become_standby(self) -> None:
         """Stops commands that delete or copy replicas."""
         self.active = False
+        self.role_changes += 1
         self._reconciler.standby = True
         self._scan = iter(())
         self._redundancy.clear()

@@ -97,7 +97,7 @@ class Losses:
 
 def _still_lost(storages: list[Storage]) -> list[Storage]:
     """Leaves out the storages that are back, which will send a full report."""
-    return [storage for storage in storages if storage.failed or not storage.node.alive]
+    return [storage for storage in storages if storage.is_lost]
 
 
 def _lost_rows(storages: list[Storage]) -> list[RowSet]:

@@ -58,7 +58,9 @@ class MovableBlocks:
             if found is None:
                 continue
             storage, row = found
-            if not blocks.holds(row, storage) or blocks.length(blocks.owner(row)) < least_bytes:
+            if not (_is_current(storage) and blocks.holds(row, storage)):
+                continue
+            if blocks.length(blocks.owner(row)) < least_bytes:
                 continue
             is_late = is_hot(blocks.inode_id(row))
             if (is_late and len(hot) >= LISTED_MAX) or not (entry := self._entry(row, storage)):
@@ -93,7 +95,7 @@ class MovableBlocks:
         ]
         for storage in storages:
             storage.want_report_if_stale()
-        return [storage for storage in storages if not (storage.contents_stale or storage.failed)]
+        return list(filter(_is_current, storages))
 
     def _rows(
         self, storages: Sequence[Storage], least_bytes: int
@@ -153,6 +155,10 @@ class MovableBlocks:
         entry.indices = bytes(index for index, _ in units)
         entry.dataBlockNum, entry.cellSize = layout.data_units, layout.cell_bytes
         return entry
+
+
+def _is_current(storage: Storage) -> bool:
+    return not (storage.contents_stale or storage.failed)
 
 
 def _described(block: Block, holders: Sequence[Storage]) -> hdfs_server.BlockWithLocationsProto:

@@ -150,6 +150,6 @@ class BlockRecoveries:
 
     def _store(self, row: int, targets: Sequence[Storage]) -> None:
         for storage in targets:
-            if not storage.failed:  # A volume may have failed since the primary updated it.
+            if not storage.is_lost:  # It may have been lost since the primary updated it.
                 self._reconciler.store(row, storage)
         self._decommission.pipeline_changed(targets)

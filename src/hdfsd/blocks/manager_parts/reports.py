@@ -7,7 +7,7 @@ from collections.abc import Generator, Iterator, Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-from hdfsd.base.errors import InvalidReportLease, IOFault, UnregisteredNode
+from hdfsd.base.errors import InvalidReportLease, IOFault
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks import located
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, CorruptReason
@@ -16,7 +16,7 @@ from hdfsd.blocks.columns.table import Mask, Numbers, among
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.leases import ReportLeases
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
-from hdfsd.blocks.reconcile import STEP_REPLICAS, Reconciler
+from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.striped.locating import reported_unit
 from hdfsd.wire.integers import int64
@@ -77,22 +77,14 @@ class ReplicaReports:
                 f"Block report 0x{context.id & (1 << 64) - 1:x} was rejected"
                 f" as lease 0x{context.leaseId:x} is invalid"
             )
-        registration, unpaused = node.registrations, 0
-        for report in request.reports:
-            if unpaused >= STEP_REPLICAS:
-                yield
-                unpaused = 0
-                if node.registrations != registration or not node.registered:
-                    raise UnregisteredNode(f"{node} has registered again or died during its report")
-            unpaused += report.numberOfBlocks or len(report.blocks)
-            storage = self._datanodes.storage(node, report.storage)
-            if not storage.failed:
-                yield from self._reconciler.full_report(storage, report)
+        role_changes, storage = self._lifecycle.role_changes, self._datanodes.storage
+        reports = {storage(node, report.storage): report for report in request.reports}
+        yield from self._reconciler.full_reports(reports)
         node.last_report_ms, node.last_report_wall_ms = now_ms, wall_ms
         node.info = None
         if context.curRpc >= context.totalRpcs - 1:
             self._leases.release(node.uuid)
-            node.dropped_deletions = False
+            node.dropped_deletions &= role_changes != self._lifecycle.role_changes
         yield from self._redundancy.evaluate_reported()
         self._lifecycle.check_safe_mode(max(now_ms, self._datanodes.now_ms))
         if self._lifecycle.active and not any(s.contents_stale for s in node.storages.values()):
@@ -118,6 +110,10 @@ class ReplicaReports:
             raise IOFault("Got incremental block report from unregistered or dead node")
         began = node.registrations, node.reports_begun
         entries, cost = [(self._storage_of(node, entry), entry) for entry in request.blocks], 0
+        for storage, entry in entries:
+            if storage.scan is not None:
+                # The DataNode has stopped waiting for the answer to its full report.
+                storage.scan.newer_ids.update(int64(one.block.blockId) for one in entry.blocks)
         for work in self._process_entries(entries):
             if (cost := cost + work) >= STEP_CHANGES:
                 cost = 0

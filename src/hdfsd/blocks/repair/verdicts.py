@@ -37,7 +37,7 @@ class Verdicts:
         self.queue = np.full(len(rows), NO_QUEUE)
         """The queue of the block, or the urgency of the group."""
         self.live = np.zeros(len(rows), np.int64)
-        """The number of live replicas of the block or unit."""
+        """The number of live replicas of the block or unit, and 0 for a group."""
         self.is_readable = np.zeros(len(rows), np.bool_)
         """Whether the DataNodes in service are enough to read the block or the whole group."""
         self.is_endangered = np.zeros(len(rows), np.bool_)
@@ -153,12 +153,12 @@ class Judge:
             queue = np.where((is_absent & ~is_spared).any(0), urgency, queue)
 
         found.queue[at], found.is_readable[at], found.is_striped[at] = queue, spare >= 0, True
-        found.live[at] = copies[found.rows[at] - groups - 1, np.arange(len(at))]
+        of_units = np.flatnonzero(positions := found.rows[at] - groups)
+        found.live[at[of_units]] = copies[positions[of_units] - 1, of_units]
         is_clear = ~counts.is_unclear.reshape(units.shape).any(0)
         doubled = (copies + maintained > 1).sum(0)
         found.is_decided[at] = is_clear & (doubled == 0)
-        is_doubled = (found.live[at] == 2) & (found.rows[at] != groups)
-        found.has_surplus[at] = is_clear & (doubled == 1) & is_doubled
+        found.has_surplus[at] = is_clear & (doubled == 1) & (found.live[at] == 2)
 
     def staying(self, rows: Numbers) -> Numbers:
         """Returns the matrix of the DataNodes with live or maintained replicas."""

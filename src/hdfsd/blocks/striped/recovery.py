@@ -62,7 +62,7 @@ def group_recovery(
     """Returns the task for the primary DataNode, or None if too few units can be reached. Stale
     DataNodes are left out if enough units remain."""
     layout = blocks.layouts[row]
-    alive = [(i, s) for i, s in expected_units(blocks, row) if s.node.alive and not s.failed]
+    alive = [(i, s) for i, s in expected_units(blocks, row) if not s.is_lost]
     fresh = [(i, s) for i, s in alive if not datanodes.is_stale(s.node, datanodes.now_ms)]
     units = fresh if _different(fresh) >= layout.data_units else alive
     if _different(units) < layout.data_units:

@@ -36,8 +36,7 @@ class UnfinishedUnits:
         for key, since_ms in list(self._since_ms.items()):
             unit, storage = key
             row = self._blocks.replica_row(unit.block_id)
-            is_gone = row == NO_ROW or storage.failed or not storage.node.alive
-            if is_gone or self._is_finished(row, storage):
+            if row == NO_ROW or storage.is_lost or self._is_finished(row, storage):
                 del self._since_ms[key]
             elif not is_active or self._datanodes.is_silent(storage.node):
                 self._since_ms[key] = now_ms

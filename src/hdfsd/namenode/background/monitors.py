@@ -165,7 +165,8 @@ class Monitors:
             if leases.is_hard_expired(holder, self._clock.now_ms()):
                 blocks.events.add(LEASE_EXPIRED, holder)
                 for inode_id in leases.files_of(holder):
-                    if leases.holder_of(inode_id) == holder:
+                    is_expired = leases.is_hard_expired(holder, self._clock.now_ms())
+                    if is_expired and leases.holder_of(inode_id) == holder:
                         self._try_release(inode_id, mutate.release_lease)
                     yield
 

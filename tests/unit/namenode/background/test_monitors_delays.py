@@ -31,7 +31,7 @@ def report(node: DrivenNameNode, meanwhile: Callable[[], object], lease: int = 0
             meanwhile()
             yield
 
-    node.blocks.reconciler.full_report = slowly
+    node.blocks.reconciler.full_reports = slowly
     request = datanode.BlockReportRequestProto(
         registration=node.nodes["a"],
         reports=[{"storage": {"storageUuid": "a-s0"}}],
