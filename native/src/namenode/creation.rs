@@ -46,7 +46,7 @@ impl Writer<'_> {
         require((limits.replication_min..=limits.replication_max).contains(&replication.into()))?;
         let (mut place, parents) = self.resolve_new(call, request.src(), request.create_parent)?;
         self.check_name(&place)?;
-        self.check_room(place.directory, [parents.len() as i64 + 1, 0, 0, 0], None)?;
+        self.check_room(place.directory, [parents.len() as i128 + 1, 0, 0, 0], None)?;
         let tree = &mut self.editor.tree;
         if let Some(replaced) = place.row {
             self.given.who.check(tree, replaced, WRITE)?;
@@ -126,7 +126,7 @@ impl Writer<'_> {
             return require(self.editor.tree.kinds.get(existing) == DIRECTORY);
         }
         self.check_name(&place)?;
-        self.check_room(place.directory, [parents.len() as i64 + 1, 0, 0, 0], None)?;
+        self.check_room(place.directory, [parents.len() as i128 + 1, 0, 0, 0], None)?;
 
         let above = self.editor.tree.permission(place.directory)?;
         let wanted = repeat_n((own.for_parents(), true), parents.len()).chain([(own, true)]);

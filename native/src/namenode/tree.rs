@@ -328,15 +328,14 @@ impl<'py> Tree<'py> {
     pub fn length(&self, file: Row) -> Outcome<i64> {
         Ok(match self.block_ids.get(file) {
             NO_BLOCK => 0,
-            MANY_BLOCKS => total_length(&self.blocks(file)?),
+            MANY_BLOCKS => total_length(&self.blocks(file)?).min(i64::MAX.into()) as i64,
             _ => self.block_lengths.get(file),
         })
     }
 }
 
-/// Sums the lengths of blocks. Impossible lengths overflow as they do in Java.
-pub fn total_length(blocks: &[Block]) -> i64 {
-    blocks.iter().fold(0, |sum, block| sum.wrapping_add(block.length))
+pub fn total_length(blocks: &[Block]) -> i128 {
+    blocks.iter().map(|block| i128::from(block.length)).sum()
 }
 
 pub fn plain(name: &str) -> Outcome<&[u8]> {

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks.datanodes import DataNode, Storage
+from hdfsd.wire.integers import saturated
 from hdfsd.wire.messages import client_namenode, datanode, hdfs, hdfs_server
 
 TEMPLATES_MAX = 10_000
@@ -59,11 +60,11 @@ def _make_info(node: DataNode) -> hdfs.DatanodeInfoProto:
             ipcPort=node.ipc_port,
             infoSecurePort=node.info_secure_port,
         ),
-        capacity=sum(s.capacity for s in storages),
-        dfsUsed=sum(s.dfs_used for s in storages),
-        nonDfsUsed=sum(s.non_dfs_used for s in storages),
-        remaining=sum(s.remaining for s in storages),
-        blockPoolUsed=sum(s.block_pool_used for s in storages),
+        capacity=saturated(sum(s.capacity for s in storages)),
+        dfsUsed=saturated(sum(s.dfs_used for s in storages)),
+        nonDfsUsed=saturated(sum(s.non_dfs_used for s in storages)),
+        remaining=saturated(sum(s.remaining for s in storages)),
+        blockPoolUsed=saturated(sum(s.block_pool_used for s in storages)),
         lastUpdate=node.last_update_wall_ms,
         lastUpdateMonotonic=node.last_update_ms,
         xceiverCount=node.xceivers,

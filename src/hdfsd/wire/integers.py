@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+INT64_MAX = (1 << 63) - 1
 UINT64_MAX = (1 << 64) - 1
 
 
@@ -13,6 +14,11 @@ def int32(value: int) -> int:
 def int64(value: int) -> int:
     """Returns the Java long that was sent as a uint64."""
     return value - (1 << 64) if value >> 63 else value
+
+
+def saturated(total: int) -> int:
+    """Returns a sum of bytes as a reply shows it: at most as the largest Java long."""
+    return min(total, INT64_MAX)
 
 
 def uint32(value: int) -> int:

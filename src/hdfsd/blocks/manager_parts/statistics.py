@@ -12,6 +12,7 @@ from hdfsd.blocks.decommission import Decommission
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.striped.census import Urgency
+from hdfsd.wire.integers import saturated
 from hdfsd.wire.messages import client_namenode, hdfs
 
 _STATE_OF_REPORT: Mapping[int, hdfs.DatanodeInfoProto.AdminState] = {
@@ -58,14 +59,14 @@ class ClusterStatistics:
     def fs_stats(self) -> client_namenode.GetFsStatsResponseProto:
         infos = [located.node_info(node) for node in self._datanodes.live() if node.in_service]
         return client_namenode.GetFsStatsResponseProto(
-            capacity=sum(info.capacity for info in infos),
-            used=sum(info.dfsUsed for info in infos),
-            remaining=sum(info.remaining for info in infos),
+            capacity=saturated(sum(info.capacity for info in infos)),
+            used=saturated(sum(info.dfsUsed for info in infos)),
+            remaining=saturated(sum(info.remaining for info in infos)),
             under_replicated=self._redundancy.needed.count,
             corrupt_blocks=self._blocks.corrupt_count,
             missing_blocks=self._redundancy.needed.missing_count,
             missing_repl_one_blocks=self._redundancy.needed.missing_single_count,
-            blocks_in_future=self._reconciler.bytes_in_future,
+            blocks_in_future=saturated(self._reconciler.bytes_in_future),
             pending_deletion_blocks=self._redundancy.removals.deletion_count,
         )
 

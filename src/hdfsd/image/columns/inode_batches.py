@@ -23,10 +23,12 @@ from hdfsd.image.string_table import read_strings
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, SYMLINK
 from hdfsd.namespace.state.pending_recovery import parse_machine, parse_machine_after
 from hdfsd.namespace.state.storage_policy import policy_of_xattrs
-from hdfsd.wire.integers import int64
+from hdfsd.wire.integers import int64, saturated
 from hdfsd.wire.messages import fsimage as pb
 
 _RECORD_BYTES_MIN = 5
+_BLOCK_BYTES_END = 1 << 40
+"""A file with a longer block is parsed by itself, because its space might overflow a column."""
 Inode: TypeAlias = pb.INodeSection.INode
 Column: TypeAlias = NDArray[Any]
 _NUMBERS = (
@@ -99,10 +101,11 @@ class InodeBatches:
         return user, group
 
     def space_of(self, lengths: Iterable[int], replication: int, ec_policy: int) -> int:
-        """Returns the bytes on the disks for blocks or block groups of these lengths."""
+        """Returns the bytes on the disks for blocks or block groups of these lengths, but at most
+        the largest value of a column."""
         if ec_policy:
-            return sum(map(self.layouts[ec_policy].stored_bytes, lengths))
-        return sum(lengths) * (replication or 1)
+            return saturated(sum(map(self.layouts[ec_policy].stored_bytes, lengths)))
+        return saturated(sum(lengths) * (replication or 1))
 
     def counted_lengths(self, file: pb.INodeSection.INodeFile) -> list[int]:
         """Returns the lengths of a file's blocks. One that is being written counts as full."""
@@ -139,7 +142,7 @@ class InodeBatches:
     def _files(self, data: bytes, places: Places) -> tuple[Column, Mapping[str, Column]]:
         files = FileColumns(data, places, 0, self.sizes)
         for rows, lengths in files.blocks:
-            files.fits[rows] &= lengths != DELETED_BLOCK_BYTES
+            files.fits[rows] &= lengths < _BLOCK_BYTES_END
         policies = np.where(files.fits, files.ec_policy, 0)
         space = files.size * np.where(policies, 1, np.maximum(files.replication, 1)).astype("u8")
         for policy in np.unique(policies[policies > 0]).tolist():
@@ -182,7 +185,7 @@ class InodeBatches:
             "accessed_ms": file.accessTime,
             "has_acl": bool(file.acl.entries),
             "is_open": file.HasField("fileUC"),
-            "length": sum(_lengths(file)),
+            "length": saturated(sum(_lengths(file))),
             "space": self.space_of(self.counted_lengths(file), file.replication, policy),
             "blocks": len(file.blocks),
             "replication": file.replication,

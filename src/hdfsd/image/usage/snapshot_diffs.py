@@ -22,6 +22,7 @@ from hdfsd.image.usage.directory_tree import Values
 from hdfsd.image.usage.inode_table import InodeTable
 from hdfsd.namespace.state.inode import FILE
 from hdfsd.namespace.state.snapshot import CURRENT
+from hdfsd.wire.integers import saturated
 from hdfsd.wire.messages import fsimage as pb
 
 _Section = pb.SnapshotDiffSection
@@ -131,7 +132,7 @@ class SnapshotDiffs:
         *_, (_, blocks, length, replication) = self._states(row, file, snapshot_id)
         lengths = [block.num_bytes for block in cut(blocks, length)]
         space = self._table.batches.space_of(lengths, replication, file.erasureCodingPolicyID)
-        return sum(lengths), space
+        return saturated(sum(lengths)), space
 
     def held(self, row: int, newest_id: int = CURRENT) -> tuple[int, int, int]:
         """Counts the truncated blocks and extra replicas that snapshots keep for a file. Returns

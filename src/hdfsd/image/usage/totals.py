@@ -22,19 +22,34 @@ from hdfsd.image.usage.snapshot_diffs import SnapshotDiffs
 from hdfsd.namespace.state.inode import DIRECTORY, FILE
 from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_COUNT, STRIPING_POLICY_IDS
 from hdfsd.namespace.state.usage_by_type import charged_types
+from hdfsd.wire.integers import INT64_MAX
 from hdfsd.wire.messages import fsimage as pb
 
 SIZES = ("files", "bytes", "disk_bytes")
 AGE_COUNT = len(AGE_DAYS) + 1
+_SAFE_SUM = 1 << 58
+"""Up to 32 sums below this can be added in int64, which numpy would wrap around silently."""
 Sizes = dict[str, Values]
 """An array for each name in SIZES."""
 
 
 def sums_by(groups: NDArray[Any], values: NDArray[Any] | int, size: int) -> Values:
-    """Adds up the values of each group. `np.bincount` would round large sums."""
+    """Adds up the values of each group. `np.bincount` would round large sums. If the sum of all
+    values is too large for int64, the result holds Python's integers."""
     totals = np.zeros(size, np.int64)
-    np.add.at(totals, groups, values if isinstance(values, int) else values.astype(np.int64))
+    if isinstance(values, int) or values.sum(dtype=np.float64) < _SAFE_SUM:
+        np.add.at(totals, groups, values if isinstance(values, int) else values.astype(np.int64))
+        return totals
+    is_large = values >= _SAFE_SUM // len(values)
+    np.add.at(totals, groups, np.where(is_large, 0, values))
+    totals = totals.astype(object)
+    np.add.at(totals, groups[is_large], values[is_large].astype(object))
     return totals
+
+
+def _narrowed(totals: Values) -> Values:
+    """Limits exact totals like the figures of a content summary."""
+    return np.minimum(totals, INT64_MAX).astype(np.int64) if totals.dtype == object else totals
 
 
 class Usage:
@@ -66,7 +81,7 @@ class Usage:
         )
         for _, row, _, space in self._held:
             cells[int(table.ages[row]) * size + table.parents[row]] -= space
-        self.ages = [self.tree.sums(own) for own in cells.reshape(AGE_COUNT, size)]
+        self.ages = [_narrowed(self.tree.sums(own)) for own in cells.reshape(AGE_COUNT, size)]
         """The bytes on the disks of each directory's current files, for each range of ages. They
         leave out what only snapshots have."""
 
@@ -89,8 +104,8 @@ class Usage:
         ):
             kept = self._sums_of_former(past)
             own = self.tree.sums(sums_by(table.parents, current, size))
-            yield name, own + kept + (name == "directories")
-            yield f"snapshot_{name}", kept
+            yield name, _narrowed(own + kept + (name == "directories"))
+            yield f"snapshot_{name}", _narrowed(kept)
         yield "small_files", self.tree.sums(sums_by(table.parents[self._is_small], 1, size))
 
     def _sums_of_former(self, values: NDArray[Any]) -> Values:
@@ -138,13 +153,14 @@ class Usage:
         now = _sizes(table.owners, table.lengths, table.spaces, chosen, size)
         then = _sizes(table.owners[former.rows], former.lengths, former.spaces, past, size)
         small = sums_by(table.owners[chosen & self._is_small], 1, size)
-        return {name: now[name] + then[name] for name in SIZES} | {"small_files": small}
+        return {name: _narrowed(now[name] + then[name]) for name in SIZES} | {"small_files": small}
 
     def by_age(self, top: int) -> Sizes:
         """Returns the totals of the current files in each range of ages."""
         table, chosen = self.table, self._files_in(self.tree.below(top))
         sizes = _sizes(table.ages, table.lengths, table.spaces, chosen, AGE_COUNT)
-        return sizes | {"disk_bytes": np.array([column[top] for column in self.ages])}
+        spaces = np.array([column[top] for column in self.ages])
+        return sizes | {"bytes": _narrowed(sizes["bytes"]), "disk_bytes": spaces}
 
     def _files_in(self, directories: NDArray[np.bool_]) -> NDArray[np.bool_]:
         chosen = directories[self.table.parents]
@@ -161,13 +177,14 @@ class Usage:
         deleted = np.stack(
             [*_sizes(groups, former.lengths, former.spaces, chosen, len(ids)).values()]
         )
-        totals: defaultdict[int, Values] = defaultdict(lambda: np.zeros(len(SIZES), np.int64))
-        totals.update(zip(ids.tolist(), deleted.T, strict=True))
+        totals: defaultdict[int, Values] = defaultdict(lambda: np.zeros(len(SIZES), object))
+        totals.update(zip(ids.tolist(), deleted.T.astype(object), strict=True))
         for snapshot_id, row, length, space in self._held:
-            totals[snapshot_id] += (0, length, space) if below[table.parents[row]] else 0
+            if below[table.parents[row]]:
+                totals[snapshot_id] += np.array((0, length, space), object)
         names = self._snapshot_paths()
         return {
-            names.get(number, f"(deleted snapshot {number})"): sizes.tolist()
+            names.get(number, f"(deleted snapshot {number})"): _narrowed(sizes).tolist()
             for number, sizes in totals.items()
             if sizes.any()
         }
@@ -188,7 +205,7 @@ class Usage:
         """Returns the bytes that the quota of each storage type counts in each directory."""
         table, former, size = self.table, self._former, len(self.tree.parents)
         inherited = self.tree.inherited(np.pad(table.policies[table.directory_rows], (0, 1)))
-        own = np.zeros((STORAGE_TYPE_COUNT, size), np.int64)
+        own = [np.zeros(size, np.int64)] * STORAGE_TYPE_COUNT
         deleted = former.ends == self.tree.outside
         for rows, places, spaces in (
             (slice(None), table.parents, table.spaces),
@@ -201,9 +218,9 @@ class Usage:
                 if (types := charged_types(policy)) is not None:
                     chosen = policies == policy
                     first = spaces[chosen] // np.maximum(replications[chosen], 1)
-                    own[types[0]] += sums_by(places[chosen], first, size)
-                    own[types[1]] += sums_by(places[chosen], spaces[chosen] - first, size)
-        return [self.tree.sums(values) for values in own]
+                    for kind, values in zip(types, (first, spaces[chosen] - first), strict=True):
+                        own[kind] = own[kind] + sums_by(places[chosen], values, size)
+        return [_narrowed(self.tree.sums(values)) for values in own]
 
 
 def _sizes(

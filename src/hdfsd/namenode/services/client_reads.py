@@ -15,6 +15,7 @@ from hdfsd.namespace import mutate
 from hdfsd.namespace.query import status as query
 from hdfsd.namespace.state.attributes import default_policy, policy_or_default
 from hdfsd.rpc.server import Call
+from hdfsd.wire.integers import saturated
 from hdfsd.wire.messages import acl, client_namenode, ha_service, hdfs, xattr
 from hdfsd.wire.services import CLIENT_PROTOCOL
 from hdfsd.wire.storage_policies import POLICIES, BlockStoragePolicy
@@ -419,7 +420,7 @@ class ClientReads:
             corrupt_blocks=counts.corrupt,
             missing_blocks=counts.missing,
             missing_repl_one_blocks=blocks.redundancy.needed.missing_single_count,
-            blocks_in_future=counts.bytes_in_future,
+            blocks_in_future=saturated(counts.bytes_in_future),
             pending_deletion_blocks=counts.pending_deletion,
             highest_prio_low_redundancy_blocks=counts.highest_priority,
             badly_distributed_blocks=counts.misplaced,
@@ -433,7 +434,7 @@ class ClientReads:
             low_redundancy=counts.low_redundancy,
             corrupt_blocks=counts.corrupt,
             missing_blocks=counts.missing,
-            blocks_in_future=counts.bytes_in_future,
+            blocks_in_future=saturated(counts.bytes_in_future),
             pending_deletion_blocks=counts.pending_deletion,
             highest_prio_low_redundancy_blocks=counts.highest_priority,
             badly_distributed_blocks=counts.misplaced,

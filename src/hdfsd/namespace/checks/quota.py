@@ -91,9 +91,10 @@ def _common_ancestor(ns: Namespace, first: int, second: int) -> int:
 def _has_ample_room(ns: Namespace, row: int, quotas: Quotas, more: Use) -> bool:
     """Returns whether `more` fits into a directory's quotas even if all pending growth is there."""
     totals = ns.totals
+    space_max = totals.bytes_below(row)[1] + totals.pending_space_max
     return not (
         _violated(quotas.namespace, totals.inodes[row] + totals.pending_inodes_max + 1, more.inodes)
-        or _violated(quotas.space, totals.space[row] + totals.pending_space_max, more.space)
+        or _violated(quotas.space, space_max, more.space)
         or quotas.is_by_type
     )
 

@@ -12,6 +12,7 @@ from hdfsd.namespace.checks.permission import READ, Principal
 from hdfsd.namespace.mutate.caching import path_of_request
 from hdfsd.namespace.query.cache_statistics import CacheStatistics, CacheUse
 from hdfsd.namespace.state.tree import Namespace
+from hdfsd.wire.integers import saturated
 from hdfsd.wire.messages import client_namenode
 
 
@@ -51,8 +52,7 @@ def directives(
             entry = answer.elements.add()
             _describe_directive(directive, entry.info)
             use = statistics.of_directive(number)
-            entry.stats.bytesNeeded, entry.stats.bytesCached = use.bytes_needed, use.bytes_cached
-            entry.stats.filesNeeded, entry.stats.filesCached = use.files_needed, use.files_cached
+            _describe_use(use, entry.stats)
             entry.stats.hasExpired = now_ms > (directive.expiration or 0)
     return answer
 
@@ -82,10 +82,17 @@ def pools(
         if cache_pools.allows(who, known[name], READ):
             use = statistics.of_pool(name)
             _describe_pool(cache_pools.complete(known[name]), entry.info)
-        stats.bytesNeeded, stats.bytesCached = use.bytes_needed, use.bytes_cached
-        stats.filesNeeded, stats.filesCached = use.files_needed, use.files_cached
+        _describe_use(use, stats)
         stats.bytesOverlimit = max(0, stats.bytesNeeded - cache_pools.limit_of(known[name]))
     return answer
+
+
+def _describe_use(
+    use: CacheUse,
+    into: client_namenode.CacheDirectiveStatsProto | client_namenode.CachePoolStatsProto,
+) -> None:
+    into.bytesNeeded, into.bytesCached = saturated(use.bytes_needed), saturated(use.bytes_cached)
+    into.filesNeeded, into.filesCached = use.files_needed, use.files_cached
 
 
 def _describe_pool(pool: CachePool, into: client_namenode.CachePoolInfoProto) -> None:

@@ -63,7 +63,7 @@ from hdfsd.namespace.state.storage_policy import (
 )
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.framing import delimited
-from hdfsd.wire.integers import UINT64_MAX
+from hdfsd.wire.integers import UINT64_MAX, saturated
 from hdfsd.wire.messages import acl, client_namenode, hdfs, xattr
 
 _READ_EXECUTE = READ | EXECUTE
@@ -185,7 +185,7 @@ def _add_content(ns: Namespace, row: int, status: hdfs.HdfsFileStatusProto) -> N
     """Adds a file's length, a directory's number of children, or a link's target."""
     kind = ns.kinds[row]
     if kind == FILE:
-        status.length = ns.blocks.length(row)
+        status.length = saturated(ns.blocks.length(row))
     elif kind == DIRECTORY:
         status.childrenNum = len(ns.children.rows.get(row, ()))
     else:
@@ -577,7 +577,9 @@ def _located(ns: Namespace, row: int, atime_due: bool, *, in_snapshot: bool = Fa
     is_open = record is not None
     policy = attributes.ec_policy(ns, row, "")
     inode_id = InodeId(ns.ids[row])
-    return LocatedFile(inode_id, length, blocks, is_open, atime_due, last_open, None, policy)
+    return LocatedFile(
+        inode_id, saturated(length), blocks, is_open, atime_due, last_open, None, policy
+    )
 
 
 def resolve_readable(namespace: Namespace, who: Principal, path: str) -> Resolved:
@@ -700,7 +702,7 @@ def _add_type_quotas(
     infos.CopyFrom(_unused_type_quotas(quotas))
     for at, ordinal in enumerate(QUOTA_STORAGE_TYPES):
         if consumed[ordinal]:
-            infos.typeQuotaInfo[at].consumed = consumed[ordinal]
+            infos.typeQuotaInfo[at].consumed = saturated(consumed[ordinal])
 
 
 @lru_cache(maxsize=256)
@@ -734,15 +736,15 @@ def content_summary(
     limits = attributes.quotas_of(namespace, at.row)  # The row may be freed during the count.
     counts, deleted = yield from tree_counts.count(namespace, who, at)
     summary = hdfs.ContentSummaryProto() if into is None else into
-    summary.snapshotLength = deleted.length
+    summary.snapshotLength = saturated(deleted.length)
     summary.snapshotFileCount = deleted.files
     summary.snapshotDirectoryCount = deleted.directories
-    summary.snapshotSpaceConsumed = deleted.space
+    summary.snapshotSpaceConsumed = saturated(deleted.space)
     counts.add(deleted)
-    summary.length = counts.length
+    summary.length = saturated(counts.length)
     summary.fileCount = counts.files
     summary.directoryCount = counts.directories
-    summary.spaceConsumed = counts.space
+    summary.spaceConsumed = saturated(counts.space)
     summary.quota = limits.namespace & _U64
     summary.spaceQuota = limits.space & _U64
     summary.erasureCodingPolicy = ec_policy_name
@@ -804,7 +806,7 @@ def quota_usage(
     answer = hdfs.QuotaUsageProto(
         fileAndDirectoryCount=inodes,
         quota=quotas.namespace & _U64,
-        spaceConsumed=space,
+        spaceConsumed=saturated(space),
         spaceQuota=quotas.space & _U64,
     )
     _add_type_quotas(answer.typeQuotaInfos, quotas.types, types)

@@ -14,7 +14,7 @@ from hdfsd.namespace.state.usage_by_type import Decided, add_decided, decide
 
 
 def long(value: int) -> int:
-    """Wraps a value around like Java's long, for impossible sizes in damaged or invalid files."""
+    """Wraps a value around like Java's long."""
     if -(2**63) <= value < 2**63:
         return value
     return (value + 2**63) % 2**64 - 2**63
@@ -41,7 +41,10 @@ class _Change:
 class DirectoryTotals:
     """The totals of all directories. Changes are collected by directory, and move up only as far as
     totals are read. So a walk that reads and changes the totals of each directory takes linear time
-    at any depth. The extension also adds to the columns directly."""
+    at any depth. The extension also adds to the columns directly.
+
+    Totals of bytes are exact at any size. The columns hold only their low 64 bits, so read them
+    with `bytes_below`."""
 
     def __init__(
         self,
@@ -60,6 +63,9 @@ class DirectoryTotals:
         self.inodes = inodes
         self.size = size
         self.space = space
+        self.carried: dict[int, tuple[int, int]] = {}
+        """The multiples of 2⁶⁴ that the size and the space of a directory have beyond the columns.
+        Only the directories that need them have an entry."""
         self.repeated_space = 0
         """The space that renamed files count for at their former places."""
         self.decided: dict[int, Decided] = {}
@@ -148,14 +154,30 @@ class DirectoryTotals:
         """Adds to the totals of a directory, but not to those of its ancestors."""
         self.inodes[row] += inodes
         if size or space:
-            self.size[row] = long(self.size[row] + size)
-            self.space[row] = long(self.space[row] + space)
+            size, space = self.size[row] + size, self.space[row] + space
+            try:
+                self.size[row], self.space[row] = size, space
+            except OverflowError:
+                self.size[row], self.space[row] = long(size), long(space)
+                self.carry(row, (size - long(size)) >> 64, (space - long(space)) >> 64)
         if decided:
             total = add_decided(self.decided.get(row, ()), decided)
             if total:
                 self.decided[row] = total
             else:
                 self.decided.pop(row, None)
+
+    def carry(self, row: int, size_wraps: int, space_wraps: int) -> None:
+        """Records how often the columns of a row have wrapped around in an addition."""
+        size, space = self.carried.pop(row, (0, 0))
+        if any(total := (size + size_wraps, space + space_wraps)):
+            self.carried[row] = total
+
+    def bytes_below(self, row: int) -> tuple[int, int]:
+        """Returns the size and the space below a directory, without its pending changes."""
+        if (carried := self.carried.get(row)) is None:
+            return self.size[row], self.space[row]
+        return self.size[row] + (carried[0] << 64), self.space[row] + (carried[1] << 64)
 
     def sum_up(self, directories: Sequence[int]) -> None:
         """Completes totals that only count the children of each directory (`add_alone`). Raises
@@ -166,7 +188,7 @@ class DirectoryTotals:
         for row in finished:
             parent = parents[row]
             if parent != NO_ROW:
-                size, space = self.size[row], self.space[row]
+                size, space = self.bytes_below(row)
                 decided = self.seen_above(row, size, space, self.decided.get(row, ()))
                 self.add_alone(parent, self.inodes[row], size, space, decided)
                 unfinished[parent] -= 1
@@ -177,9 +199,12 @@ class DirectoryTotals:
 
     def reset(self, row: int) -> None:
         self.inodes[row] = self.size[row] = self.space[row] = 0
+        if self.carried:
+            self.carried.pop(row, None)
 
     def forget(self, row: int) -> None:
         """Drops the totals of a row. Call this before the row is freed."""
         self.update_below(row)
-        if self.decided:
+        if self.decided or self.carried:
             self.decided.pop(row, None)
+            self.carried.pop(row, None)

@@ -30,6 +30,10 @@ from hdfsd.namespace.state.inode_columns import (
 from hdfsd.namespace.state.tree import Namespace
 
 _LOW_BITS = (1 << 14) - 1
+_SAFE_SUM = 1 << 62
+"""The limit for sums in int64, which numpy would wrap around silently."""
+_COPIES_MAX = 1 << 16
+"""No replication and no parity multiplies a length by more than this."""
 
 
 def integers(values: Sequence[int]) -> Integers:
@@ -109,22 +113,32 @@ def _have_same_blocks(ns: Namespace, states: Integers, copies: Integers) -> Flag
 
 
 def stored_bytes(ns: Namespace, states: Integers, ec_policy_id: int = 0) -> Integers:
-    """Returns the bytes in one replica of each file, or in all its units if a policy is given."""
+    """Returns the bytes in one replica of each file, or in all its units if a policy is given. The
+    array holds Python's integers if the space of all these files might not fit into int64."""
     blocks = ns.blocks
     ids, lengths = np.asarray(blocks.ids)[states], np.asarray(blocks.lengths)[states]
-    found = _with_parity(ns, lengths * (ids != NO_BLOCK), ec_policy_id)
+    found = _with_parity(ns, _widened(lengths * (ids != NO_BLOCK)), ec_policy_id)
     if len(pooled := np.flatnonzero(ids == MANY_BLOCKS)):
         positions = ranges(np.asarray(blocks.stamps)[states[pooled]], counts := lengths[pooled])
-        each = _with_parity(ns, np.asarray(blocks.pool)[3 * positions + 2], ec_policy_id)
+        each = _with_parity(ns, _widened(np.asarray(blocks.pool)[3 * positions + 2]), ec_policy_id)
+        found = found.astype(np.result_type(found, each), copy=False)
         found[pooled] = np.add.reduceat(each, counts.cumsum() - counts)
     return found
+
+
+def _magnitude(values: Integers) -> float:
+    return float(np.abs(values.astype(np.float64)).sum())
+
+
+def _widened(lengths: Integers) -> Integers:
+    return lengths if _magnitude(lengths) * _COPIES_MAX < _SAFE_SUM else lengths.astype(object)
 
 
 def _with_parity(ns: Namespace, lengths: Integers, ec_policy_id: int) -> Integers:
     if not ec_policy_id:
         return lengths
     layout = ns.retained.ec_policy(ec_policy_id).layout
-    stripes, rest = np.divmod(lengths, layout.stripe_bytes)
+    stripes, rest = lengths // layout.stripe_bytes, lengths % layout.stripe_bytes
     unit_bytes: Integers = stripes * layout.cell_bytes + np.minimum(rest, layout.cell_bytes)
     return lengths + layout.parity_units * unit_bytes
 
@@ -154,6 +168,8 @@ def sum_up_wide_levels(ns: Namespace, directories: Sequence[int]) -> list[int]:
     """Does the work of `DirectoryTotals.sum_up` from the leaves upwards, as long as a level has
     many directories. Returns the directories that are left for that method."""
     own, parents, rows = ns.totals, np.asarray(ns.parents), integers(directories)
+    if own.carried or _magnitude(np.asarray(own.space)[rows]) >= _SAFE_SUM:
+        return list(directories)
     # `waiting` counts each directory's unfinished subdirectories. Its last entry is for NO_ROW.
     waiting = np.zeros(len(parents) + 1, np.int32)
     np.add.at(waiting, parents[rows], np.int32(1))
@@ -223,8 +239,9 @@ class SettledFiles:
     def add_bytes(self) -> Iterator[list[int]]:
         """Adds the bytes of the settled files to the totals of their directories. Files with a
         storage or erasure coding policy are left to the caller, in groups with the same directory
-        and layout: this yields one of the rows, the size and the space of each group."""
-        ns = self._ns
+        and layout: this yields one of the rows, the size and the space of each group. So are
+        all files, once the sum of their space is too large for the columns."""
+        ns, space = self._ns, 0.0
         has_policy = (self._layouts.storage_policies | self._layouts.ec_policies) != 0
         counted = self.is_settled & (np.asarray(ns.parents) != NO_ROW)
         for start in range(0, len(counted), size := ns.sizes.batch_rows):
@@ -232,8 +249,10 @@ class SettledFiles:
             parents = np.asarray(ns.parents)[rows].astype(np.int64)
             layouts = np.asarray(ns.layout_of)[self.states[rows]]
             held, own = self._held(rows), has_policy[layouts]
+            if (space := space + _magnitude(held[1])) >= _SAFE_SUM:
+                own[:] = True
             for column, values in zip((ns.totals.size, ns.totals.space), held, strict=True):
-                np.add.at(np.asarray(column), parents, values * ~own)
+                np.add.at(np.asarray(column), parents, (values * ~own).astype(np.int64, copy=False))
             codes = (parents << 32 | layouts)[own]
             _, first, counts = np.unique(codes, return_index=True, return_counts=True)
             totals = [sums(values[own][np.argsort(codes)], counts) for values in held]

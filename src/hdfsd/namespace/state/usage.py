@@ -1,7 +1,8 @@
 """Core. Usage of inodes and trees: every directory has the total of all that is below it (T1).
 
 Totals are updated by differences: each change of an inode, or of its place, is charged to the
-directories above. So setting quotas and moving or deleting trees needs no count.
+directories above. So setting quotas and moving or deleting trees needs no count. The totals are
+exact at any size, and only replies limit them to 63 bits (docs/reference/counters.md).
 
 `usage_of_files` computes the space of a file, both for these charges and for the checks of quotas.
 `usage_by_type` divides it among storage types.
@@ -114,8 +115,7 @@ def below(ns: Namespace, directory: int) -> Use:
     ns.totals.update_below(directory)
     return Use(
         ns.totals.inodes[directory],
-        ns.totals.size[directory],
-        ns.totals.space[directory],
+        *ns.totals.bytes_below(directory),
         ns.totals.decided.get(directory, ()),
     )
 
@@ -220,6 +220,7 @@ def count_all(ns: Namespace) -> None:
     totals = ns.totals
     totals.update()
     totals.decided.clear()
+    totals.carried.clear()
     totals.repeated_space = sum(of_inode(ns, row).space for row in ns.snapshots.renamed_to)
     is_large = len(ns.kinds) >= ns.sizes.columns_from
     totals.sum_up(_count_columns(ns) if is_large else _count_rows(ns))

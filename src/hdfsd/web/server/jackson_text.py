@@ -10,6 +10,7 @@ from json.encoder import encode_basestring
 from typing import Any
 
 from hdfsd.base.java.numbers import java_double
+from hdfsd.wire.integers import saturated
 
 INDENT = "  "
 STEP_ITEMS = 200
@@ -56,7 +57,7 @@ def json_text(value: Any, depth: int = 0) -> str:
     if isinstance(value, str):
         return _string(value)
     if type(value) is int:
-        return str(value)
+        return str(saturated(value))
     if isinstance(value, Mapping):
         return _object({key: json_text(below, depth + 1) for key, below in value.items()}, depth)
     if isinstance(value, Sequence):

@@ -17,6 +17,7 @@ from hdfsd.namespace.state.inode import FILE, SYMLINK
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.web.webhdfs.json_status import Status, file_status, file_status_text
 from hdfsd.web.webhdfs.steps import Page
+from hdfsd.wire.integers import saturated
 
 CHANGING = {
     "accessTime": "%d",
@@ -63,7 +64,7 @@ class ListingRows:
             length = below = 0
             if kind == FILE:
                 key = (perms[row], ns.layout_of[row], directory_policy)
-                length = ns.blocks.length(row)
+                length = saturated(ns.blocks.length(row))
             else:
                 policy = (policies and policies.get(row)) or directory_policy
                 key = (perms[row], -1, policy)

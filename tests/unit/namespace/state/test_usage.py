@@ -43,10 +43,10 @@ def test_add() -> None:
     assert add(Use(1, 5, 15, decided), Use(2, 5, 15, decided), -1) == Use(-1)
 
 
-def test_sizes_that_cannot_be_overflow_as_in_hadoop(world: Any) -> None:
+def test_totals_are_exact_beyond_64_bits(world: Any) -> None:
     for name in "abc":
         world.write(f"/d/{name}", 2**62)
-    assert usage.below(world.ns, ROOT) == Use(4, -(2**62), 2**62)
+    assert usage.below(world.ns, ROOT) == Use(4, 3 * 2**62, 9 * 2**62)
     for name in "abc":
         world.do(mutate.delete, f"/d/{name}", False)
     assert usage.below(world.ns, ROOT) == Use(1)
