@@ -47,6 +47,14 @@ def test_a_former_field_can_be_passed_read_assigned_and_replaced() -> None:
     assert pickle.loads(pickle.dumps(settings)).max_streams == 8
 
 
+def test_the_former_threshold_of_columns_is_one_of_the_sizes() -> None:
+    settings = released("blocks.settings:BlockSettings")(column_rows_min=7)
+    assert (settings.column_rows_min, settings.sizes.block_columns_from) == (7, 7)
+    settings.column_rows_min = 8
+    assert replace(settings).sizes.block_columns_from == 8
+    assert released("blocks.manager:STEP_LOST") == 250
+
+
 def test_a_frozen_class_stays_frozen() -> None:
     limits = released("namespace.inode:Limits")()
     with pytest.raises((FrozenInstanceError, TypeError)):

@@ -26,6 +26,7 @@ from hdfsd.base.ids import FIRST_BLOCK_ID, Block, BlockId, GenStamp, InodeId
 from hdfsd.blocks.block_values import BlockValues
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.blocks.group_layouts import GroupLayouts
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.erasure.layout import Layout, group_id, unit_index
 from hdfsd.wire.replica_state import ReplicaState
 from hdfsd.wire.storage_policies import HOT, BlockStoragePolicy
@@ -206,9 +207,12 @@ class BlockMap:
     """The table of all blocks. The counts of complete and safe blocks are updated with every
     change."""
 
-    def __init__(self, storages: Sequence[Storage], safe_replication: int = 1) -> None:
+    def __init__(
+        self, storages: Sequence[Storage], safe_replication: int = 1, sizes: Sizes = ORDINARY
+    ) -> None:
         """Takes the registry's list of storages by index, which may grow later."""
         self.storages = storages
+        self.sizes = sizes
         self.safe_replication = safe_replication
         self._values = values = BlockValues()
         self._ids, self._stamps, self._lengths = values.ids, values.stamps, values.lengths

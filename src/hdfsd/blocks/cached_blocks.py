@@ -18,8 +18,6 @@ from hdfsd.ports.randomness import Dice
 from hdfsd.wire.integers import uint64
 from hdfsd.wire.messages import datanode, hdfs
 
-BLOCKS_PER_STEP = 1_000
-
 
 @dataclass(slots=True)
 class _Work:
@@ -115,7 +113,7 @@ class CachedBlocks:
             self._drop_what_does_not_fit(node)
         for number, block_id in enumerate([*wanted, *(self._blocks.keys() - wanted.keys())], 1):
             self._assign(block_id, wanted.get(block_id, 0))
-            if number % BLOCKS_PER_STEP == 0:
+            if number % self._map.sizes.cached_blocks_step == 0:
                 yield
                 if self._rounds != this_round:
                     return

@@ -14,10 +14,6 @@ from hdfsd.blocks.datanodes import DataNode
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.wire.messages import hdfs
 
-STEP_NODES = 200
-"""The number of DataNodes in one step, which takes about a millisecond."""
-STEP_BLOCKS = 500
-
 
 @dataclass(slots=True)
 class Space:
@@ -126,7 +122,7 @@ def node_totals(blocks: BlockManager, now_ms: int) -> Generator[None, None, Data
     for number, node in enumerate(datanodes.nodes(), 1):
         if not node.disallowed:
             totals.add(node, stale=datanodes.is_stale(node, now_ms))
-        if number % STEP_NODES == 0:
+        if number % datanodes.sizes.summed_nodes_step == 0:
             yield
     return totals
 
@@ -136,7 +132,7 @@ def totals_of(blocks: BlockManager, now_ms: int) -> Generator[None, None, DataNo
     totals = yield from node_totals(blocks, now_ms)
     for number, row in enumerate(list(blocks.blocks.open) if blocks.lifecycle.active else (), 1):
         totals.open_on_one_node += _is_open_on_one_node(blocks, row)
-        if number % STEP_BLOCKS == 0:
+        if number % blocks.blocks.sizes.surveyed_blocks_step == 0:
             yield
     return totals
 

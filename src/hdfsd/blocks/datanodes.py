@@ -21,6 +21,7 @@ from hdfsd.blocks.packed_deletions import Deletion
 from hdfsd.blocks.rowset import RowSet
 from hdfsd.blocks.topology.racks import DEFAULT_RACK, Racks
 from hdfsd.config.replicas.blocks import BlockSettings
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.wire.integers import int32
 from hdfsd.wire.messages import datanode, hdfs
 from hdfsd.wire.storage_policies import DISK, NVDIMM, RAM_DISK
@@ -241,7 +242,7 @@ class DataNode:
         "xmits",
     )
 
-    def __init__(self, uuid: str) -> None:
+    def __init__(self, uuid: str, sizes: Sizes = ORDINARY) -> None:
         self.uuid = uuid
         self.ip = self.host = ""
         self.xfer_port = self.info_port = self.info_secure_port = self.ipc_port = 0
@@ -306,7 +307,7 @@ class DataNode:
         self.info_bytes = b""
         """The serialised `info`. It is valid only while that is not None."""
         self.recoveries: dict[BlockId, None] = {}
-        self.invalidate = Deletions()
+        self.invalidate = Deletions(sizes)
         self.dropped_deletions = False
         """Whether this NameNode has lost the active role with unfinished deletions for the node,
         and has got no full report since, which would show what is left of them."""
@@ -445,6 +446,7 @@ class DataNodeRegistry:
         """Takes the network location of each IP address or host name in `racks`. Other nodes are in
         the default rack."""
         self._settings = settings
+        self.sizes = settings.sizes
         self._namespace = namespace_info
         self.racks = Racks(racks)
         self._nodes: dict[str, DataNode] = {}
@@ -491,7 +493,7 @@ class DataNodeRegistry:
             self._drop_host(holder)
             replaced.append(holder)
         if node is None:
-            node = self._nodes[identity.datanodeUuid] = DataNode(identity.datanodeUuid)
+            node = self._nodes[identity.datanodeUuid] = DataNode(identity.datanodeUuid, self.sizes)
         else:
             self._by_address.pop((node.ip, node.xfer_port), None)
             self._drop_host(node)

@@ -20,7 +20,7 @@ from hdfsd.base.errors import DisallowedDatanode
 from hdfsd.base.ids import BlockId, InodeId
 from hdfsd.base.priorities import steps_while
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
-from hdfsd.blocks.columns.table import STEP_ROWS, Numbers
+from hdfsd.blocks.columns.table import Numbers
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, describe
 from hdfsd.blocks.events import NODE_WAITS, SERVICE_CHANGED
 from hdfsd.blocks.host_lists import HostLists
@@ -31,12 +31,10 @@ from hdfsd.blocks.repair.verdicts import NO_QUEUE, Verdicts
 from hdfsd.blocks.rowset import RowSet
 from hdfsd.blocks.topology.racks import DEFAULT_RACK
 from hdfsd.config.replicas.blocks import BlockSettings
+from hdfsd.config.sizes import Sizes
 from hdfsd.wire.leaving_progress import LeavingProgress
 from hdfsd.wire.messages import datanode, hdfs
 
-STEP_BLOCKS = 1_000
-STEP_NODES = 40
-"""The number of returned DataNodes whose blocks are checked in common batches."""
 CHECKED_PER_MS = 10
 """The blocks that checks may visit for each millisecond between them, unless the site has set their
 interval. This takes a few percent of the NameNode's time."""
@@ -225,9 +223,10 @@ class Decommission:
         self._end_maintenance()
         if self.abandoned:
             yield  # The caller removes these replicas, which would now count as live.
+        count = self._blocks.sizes.returned_nodes
         while self._returned:
-            nodes, self._returned = self._returned[:STEP_NODES], self._returned[STEP_NODES:]
-            for rows in _batches(nodes):
+            nodes, self._returned = self._returned[:count], self._returned[count:]
+            for rows in _batches(nodes, self._blocks.sizes):
                 yield from self._redundancy.evaluate_all(rows)
                 if self._ends_step(len(rows)):
                     yield
@@ -254,7 +253,7 @@ class Decommission:
     def _evaluate(self, node: DataNode, leaving: Leaving) -> Iterator[None]:
         """Checks the number of replicas of all blocks of the node. Adds the blocks that lack copies
         to `leaving`."""
-        for rows in _batches([node]):
+        for rows in _batches([node], self._blocks.sizes):
             verdicts = self._redundancy.judge.verdicts(rows)
             others = self._check_decided(node, verdicts, leaving)
             yield from self._redundancy.settle(verdicts)
@@ -286,7 +285,7 @@ class Decommission:
 
     def _ends_step(self, blocks: int) -> bool:
         """Counts visited blocks, and returns whether it is time to pause."""
-        is_full = self._visited + blocks >= STEP_BLOCKS
+        is_full = self._visited + blocks >= self._blocks.sizes.evaluated_blocks_step
         self._visited = 0 if is_full else self._visited + blocks
         return is_full
 
@@ -303,9 +302,9 @@ class Decommission:
 
     def _recheck(self, node: DataNode, before: Leaving) -> Iterator[None]:
         """Drops blocks that have enough other replicas by now."""
-        leaving = before.anew()
-        for start in range(0, len(before.blocks), STEP_ROWS):
-            ids = np.array(before.blocks[start : start + STEP_ROWS], np.int64)
+        leaving, size = before.anew(), self._blocks.sizes.replica_batch
+        for start in range(0, len(before.blocks), size):
+            ids = np.array(before.blocks[start : start + size], np.int64)
             rows = self._redundancy.table.replica_rows(ids)
             verdicts = self._redundancy.judge.verdicts(rows[rows != NO_ROW])
             others = self._check_decided(node, verdicts, leaving)
@@ -450,10 +449,13 @@ class Decommission:
         return found
 
 
-def _batches(nodes: Sequence[DataNode]) -> Iterator[Numbers]:
+def _batches(nodes: Sequence[DataNode], sizes: Sizes) -> Iterator[Numbers]:
     """Yields the rows of which these DataNodes have replicas."""
-    merged = RowSet.merged(lambda: [s.rows for n in nodes for s in n.storages.values()], STEP_ROWS)
-    return (np.array(rows, np.int64) for rows in merged)
+
+    def current() -> list[RowSet]:
+        return [storage.rows for node in nodes for storage in node.storages.values()]
+
+    return (np.array(rows, np.int64) for rows in RowSet.merged(current, sizes.replica_batch, sizes))
 
 
 DEFAULT_PORTS = (9866, 9864, 9867)

@@ -18,16 +18,18 @@ from hdfsd.blocks.packed_deletions import (
     pack,
     unpack,
 )
+from hdfsd.config.sizes import ORDINARY, Sizes
 
 
 class Deletions:
     """The deletions of one DataNode, by block id. Postponed deletions have a separate queue of the
     same priority."""
 
-    __slots__ = ("_again", "_later", "_next", "_packed", "_unconfirmed")
+    __slots__ = ("_again", "_later", "_next", "_packed", "_sizes", "_unconfirmed")
 
-    def __init__(self) -> None:
-        self._packed = PackedDeletions()
+    def __init__(self, sizes: Sizes = ORDINARY) -> None:
+        self._sizes = sizes
+        self._packed = PackedDeletions(sizes)
         """The new deletions that were added together. All other new ones are in `_next`."""
         self._next: PagedDict[Deletion] = PagedDict()
         self._later: PagedDict[Deletion] = PagedDict()
@@ -35,7 +37,7 @@ class Deletions:
         self._again: PagedDict[Deletion] = PagedDict()
         """The deletions that were postponed since `_later` was filled. Their turn comes when
         `_later` is empty. In a single dict, the first pages could keep the others waiting."""
-        self._unconfirmed = PackedDeletions()
+        self._unconfirmed = PackedDeletions(sizes)
         """The deletions that the DataNode has not reported yet, with the time from which they are
         awaited and the number of commands so far. They do not count as queued."""
 
@@ -133,6 +135,6 @@ class Deletions:
     def take_all(self) -> list[PagedDict[Deletion]]:
         """Removes all entries, and returns those that the caller has to free in steps."""
         taken = list(self._queues)
-        self._packed, self._unconfirmed = PackedDeletions(), PackedDeletions()
+        self._packed, self._unconfirmed = PackedDeletions(self._sizes), PackedDeletions(self._sizes)
         self._next, self._later, self._again = PagedDict(), PagedDict(), PagedDict()
         return taken

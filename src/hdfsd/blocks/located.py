@@ -9,11 +9,10 @@ from typing import NamedTuple
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks.datanodes import DataNode, Storage
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.wire.integers import saturated
 from hdfsd.wire.messages import client_namenode, datanode, hdfs, hdfs_server
 
-TEMPLATES_MAX = 10_000
-"""The maximum number of cached templates, one per sequence of storages; each takes a kilobyte."""
 _NO_BLOCK = Block(BlockId(0), 0, GenStamp(0))
 
 
@@ -104,7 +103,8 @@ class LocatedBlocks:
     copying it takes a fraction of the time of a new message. A template is replaced after a
     heartbeat of its nodes."""
 
-    def __init__(self, pool: str) -> None:
+    def __init__(self, pool: str, sizes: Sizes = ORDINARY) -> None:
+        self._sizes = sizes
         self._pool = pool
         self._templates: dict[tuple[Storage, ...], _Template] = {}
 
@@ -131,7 +131,7 @@ class LocatedBlocks:
         known = self._templates.get(storages)
         if known is not None and all(map(is_, infos, known.infos)):
             return known.message
-        if len(self._templates) >= TEMPLATES_MAX:
+        if len(self._templates) >= self._sizes.located_templates:
             self._templates.clear()
         message = located_block(_NO_BLOCK, self._pool, 0, storages)
         self._templates[storages] = _Template(infos, message)

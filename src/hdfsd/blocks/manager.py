@@ -63,7 +63,9 @@ class BlockManager:
         self.dice = dice
         self.datanodes = datanodes = DataNodeRegistry(settings, namespace_info, racks)
         self.events = datanodes.events
-        self.blocks = blocks = BlockMap(datanodes.storages, settings.safe_replication)
+        self.blocks = blocks = BlockMap(
+            datanodes.storages, settings.safe_replication, settings.sizes
+        )
         self.cached = CachedBlocks(blocks, datanodes, dice)
         placement = Placement(settings, datanodes, dice)
         self.redundancy = redundancy = Redundancy(settings, blocks, datanodes, placement, dice)
@@ -109,7 +111,7 @@ class BlockManager:
             decommission=decommission,
         )
         self.edits = BlockEdits(
-            column_rows_min=settings.column_rows_min,
+            column_rows_min=settings.sizes.block_columns_from,
             blocks=blocks,
             redundancy=redundancy,
             reconciler=reconciler,
@@ -158,10 +160,10 @@ class BlockManager:
             lifecycle=self.lifecycle,
             recoveries=self.recoveries,
             losses=self.losses,
-            column_rows_min=settings.column_rows_min,
+            column_rows_min=settings.sizes.block_columns_from,
         )
         self.reports = ReplicaReports(
-            column_rows_min=settings.column_rows_min,
+            column_rows_min=settings.sizes.block_columns_from,
             pool=pool,
             blocks=blocks,
             datanodes=datanodes,

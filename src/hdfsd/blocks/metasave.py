@@ -19,9 +19,6 @@ from hdfsd.blocks.striped.census import Census
 from hdfsd.blocks.topology.racks import DEFAULT_RACK
 from hdfsd.wire.messages import hdfs
 
-STEP_LINES = 1_000
-STEP_CHARS = 200_000
-"""A step also ends after this much text, because a path may have any length."""
 _States = hdfs.DatanodeInfoProto
 _SHORT_STATES = {
     _States.NORMAL: "IN",
@@ -83,7 +80,7 @@ class MetaSave:
         return f"blk_{block_id}" if row == NO_ROW else str(self._blocks.blocks.block(row))
 
     def _blocks_of(self, block_ids: Iterable[BlockId]) -> Lines:
-        chars = 0
+        chars, sizes = 0, self._blocks.blocks.sizes
         for number, block_id in enumerate(block_ids, 1):
             row = self._blocks.blocks.replica_row(block_id)
             if row == NO_ROW:
@@ -91,7 +88,7 @@ class MetaSave:
             else:
                 self.lines.append(self._block_line(self._blocks.blocks.owner(row)))
             chars += len(self.lines[-1])
-            if number % STEP_LINES == 0 or chars >= STEP_CHARS:
+            if number % sizes.metasave_lines_step == 0 or chars >= sizes.metasave_chars_step:
                 chars = 0
                 yield
 
@@ -149,7 +146,7 @@ class MetaSave:
                         f"\tTotalReplicas={len(blocks.holders(row))}"
                         f"\tReason={mark.reason.value}"
                     )
-            if number % STEP_LINES == 0:
+            if number % blocks.sizes.metasave_lines_step == 0:
                 yield
 
 

@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 from pyroaring import BitMap64
 
 from hdfsd.base.ids import BlockId, GenStamp
+from hdfsd.config.sizes import ORDINARY, Sizes
 
 Deletion = tuple[int, GenStamp, int]
 """The length and generation stamp of a replica, and the time of the decision to delete it."""
@@ -23,7 +24,6 @@ RECORD = np.dtype(
 """A block id, its `Deletion`, the time from which the DataNode's report is awaited, and the number
 of commands so far."""
 NO_RECORDS: Records = np.zeros(0, RECORD)
-PAGE_RECORDS = 4096
 UNIT_IDS_END = -(1 << 63) + (1 << 44)
 """The end of the ids of block groups, which count up from the lowest id. Hardly any random id of
 an old block is so low."""
@@ -61,9 +61,10 @@ class _Page:
 class PackedDeletions:
     """Records with distinct ids, in the order of their addition."""
 
-    __slots__ = ("_count", "_ids", "_pages", "unit_count")
+    __slots__ = ("_count", "_ids", "_pages", "_sizes", "unit_count")
 
-    def __init__(self) -> None:
+    def __init__(self, sizes: Sizes = ORDINARY) -> None:
+        self._sizes = sizes
         self._pages: deque[_Page] = deque()
         self._ids = BitMap64()
         self._count = self.unit_count = 0
@@ -148,7 +149,7 @@ class PackedDeletions:
             self._pages.append(_Page())
         page = self._pages[-1]
         page.data += data
-        if len(page.data) >= PAGE_RECORDS * _RECORD.size:
+        if len(page.data) >= self._sizes.deletion_page_records * _RECORD.size:
             page.ids = _bitmap(page.view()["id"])
 
     def _recount(self, ids: NDArray[np.int64], sign: int) -> None:

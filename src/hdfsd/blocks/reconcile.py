@@ -28,7 +28,7 @@ from hdfsd.blocks.blockmap import (
     WrittenReplica,
 )
 from hdfsd.blocks.columns.reported import Replicas, batches_of, compare
-from hdfsd.blocks.columns.table import STEP_ROWS, Keys, Mask, Numbers, among, packed
+from hdfsd.blocks.columns.table import Keys, Mask, Numbers, among, packed
 from hdfsd.blocks.datanodes import DataNode, Scan, Storage
 from hdfsd.blocks.grown_replicas import GrownReplicas
 from hdfsd.blocks.queued_messages import QueuedMessage, QueuedMessages
@@ -37,9 +37,6 @@ from hdfsd.erasure.layout import group_id
 from hdfsd.wire.messages import datanode
 from hdfsd.wire.replica_state import ReplicaState
 
-STEP_REPLICAS = 1_000
-"""The number of replicas that are processed singly before other calls get a turn. Such a step takes
-some milliseconds (invariant P7)."""
 _WRITING = (ReplicaState.RBW, ReplicaState.RWR)
 
 
@@ -424,7 +421,7 @@ class Reconciler:
                     replica = replace(self._blocks.block(row), gen_stamp=GenStamp(old.gen_stamp))
                     reason = CorruptReason.GEN_STAMP
                     self._redundancy.mark_corrupt(row, storage, replica, reason)
-            if number % STEP_REPLICAS == 0:
+            if number % self._blocks.sizes.single_replicas_step == 0:
                 yield
 
     # --- full reports --------------------------------------------------------------------------
@@ -459,7 +456,7 @@ class Reconciler:
                     if (cost := next(costs, None)) is None:
                         storage.reported()
                         break
-                    if (work := work + cost) >= STEP_REPLICAS:
+                    if (work := work + cost) >= self._blocks.sizes.single_replicas_step:
                         yield
                         work = 0
         finally:
@@ -472,10 +469,10 @@ class Reconciler:
     ) -> Iterator[int]:
         """Does the work for one storage, and yields the cost of each part."""
         redundancy, deleted = self._redundancy, storage.deleted_replicas
-        missing = deleted.copy()
-        for replicas in batches_of(report, STEP_ROWS):
+        missing, step = deleted.copy(), self._blocks.sizes.single_replicas_step
+        for replicas in batches_of(report, self._blocks.sizes.replica_batch):
             added, is_left = self._take_matching(storage, scan, replicas, missing)
-            yield from (STEP_REPLICAS for _ in redundancy.note_reported(added))
+            yield from (step for _ in redundancy.note_reported(added))
             for block_id, length, stamp, state in replicas.chosen(is_left):
                 block = Block(BlockId(block_id), length, GenStamp(stamp))
                 if not (block_id in scan.newer_ids or self._is_known(storage, scan, block, state)):
@@ -483,10 +480,10 @@ class Reconciler:
                     missing.discard(block_id)
                 yield cost_of(block_id)
             yield len(is_left)
-        for batch in storage.rows.minus(scan).batches(STEP_ROWS):
+        for batch in storage.rows.minus(scan).batches(self._blocks.sizes.replica_batch):
             rows = np.array([row for row in storage.rows.among(batch) if row not in scan], np.int64)
             kept = redundancy.table.slots_except([storage])
-            yield from (STEP_REPLICAS for _ in redundancy.keep_replicas(rows, kept))
+            yield from (step for _ in redundancy.keep_replicas(rows, kept))
             yield len(batch)
         for block_id, deletion in missing.items():
             if deleted.get(block_id) is deletion and block_id not in scan.newer_ids:
@@ -494,7 +491,7 @@ class Reconciler:
             yield 1
         for queue in self.queued_messages, self.grown:
             yield from (1 for _ in queue.drop_up_to(scan.last_message, storage))
-        yield from (STEP_REPLICAS for _ in redundancy.removals.requeue_deletions(storage))
+        yield from (step for _ in redundancy.removals.requeue_deletions(storage))
 
     def _take_matching(
         self, storage: Storage, scan: Scan, replicas: Replicas, missing: Keys
@@ -502,6 +499,8 @@ class Reconciler:
         """Records the replicas that equal their blocks, and that no queued work concerns. Returns
         the rows of those that are new, and which replicas are left for `process_replica`."""
         table, ids, deletions = self._redundancy.table, replicas.ids, storage.node.invalidate
+        if len(ids) < self._blocks.sizes.block_columns_from:
+            return ids[:0], np.ones(len(ids), np.bool_)
         rows, is_known, is_new = compare(table, storage, replicas)
         is_free = ~among(ids, self.queued_messages.block_ids, scan.newer_ids)
         is_known &= is_free

@@ -12,7 +12,7 @@ from itertools import chain, islice
 
 from pyroaring import BitMap
 
-FIRST_WINDOW_ROWS = 1 << 16
+from hdfsd.config.sizes import ORDINARY, Sizes
 
 
 class RowSet:
@@ -62,12 +62,14 @@ class RowSet:
             yield (rows[start : start + size] & self._rows).to_array()
 
     @staticmethod
-    def merged(current: Callable[[], list[RowSet]], size: int) -> Iterator[array[int]]:
+    def merged(
+        current: Callable[[], list[RowSet]], size: int, sizes: Sizes = ORDINARY
+    ) -> Iterator[array[int]]:
         """Yields the rows of several sets in ascending batches, each from the sets that are
         `current` by then. Neighbouring rows share the processor's cache."""
-        start, width = 0, FIRST_WINDOW_ROWS
+        start, width = 0, sizes.first_window_rows
         while sets := [one._rows for one in current() if one.count and one._rows.max() >= start]:
-            end = min(start + width, 1 << 31)
+            end = min(start + width, max(one.max() for one in sets) + 1)
             window = BitMap(range(start, end))
             rows = BitMap.union(BitMap(), *[window & one for one in sets]).to_array()[:size]
             if len(rows) == size:
@@ -91,19 +93,19 @@ class RowSet:
         """Returns the rows of this set that are not in the other."""
         return RowSet(self._rows - other._rows)
 
-    def common(self, other: RowSet, start: int, count: int) -> list[int]:
+    def common(self, other: RowSet, start: int, count: int, sizes: Sizes = ORDINARY) -> list[int]:
         """Returns the first `count` rows of both sets from `start` on, or from the beginning if
         there are none. It looks at a growing window, and so rarely at the whole sets."""
         found: list[int] = []
         if not self._rows.intersect(other._rows):
             return found
-        at, end, size = start, self._rows.max() + 1, FIRST_WINDOW_ROWS
+        at, end, size = start, self._rows.max() + 1, sizes.first_window_rows
         while at < end and len(found) < count:
             window = BitMap()
             window.add_range(at, min(at + size, end))
             found += islice(window & self._rows & other._rows, count - len(found))
             at, size = at + size, 2 * size
-        return found or (self.common(other, 0, count) if start else [])
+        return found or (self.common(other, 0, count, sizes) if start else [])
 
     def around(self, rank: int) -> Iterator[int]:
         """Returns all rows of a copy, from the one with this rank on and then those before it."""

@@ -18,8 +18,6 @@ from hdfsd.blocks.columns.table import BlockTable
 from hdfsd.blocks.datanodes import DataNodeRegistry
 from hdfsd.config.replicas.blocks import BlockSettings
 
-SCAN_ROWS = 2_000
-"""The number of blocks that `shorten_extension` examines between two pauses."""
 _HOW_TO_LEAVE = 'Use "hdfs dfsadmin -safemode leave" to turn safe mode off.'
 _AUTOMATICALLY = "Safe mode will be turned off automatically "
 
@@ -130,10 +128,11 @@ class SafeMode:
         table, nodes = BlockTable(self._blocks), self._datanodes.live()
         if not all(node.has_reported for node in nodes):
             return
-        for number, rows in enumerate(table.windows(SCAN_ROWS)):
+        step = self._blocks.sizes.safe_mode_rows_step
+        for number, rows in enumerate(table.windows(step)):
             if not table.have_replicas(rows, max(len(nodes), 2)):
                 return
-            if (number + 1) * SCAN_ROWS < len(table.columns.states):
+            if (number + 1) * step < len(table.columns.states):
                 yield
         if self._datanodes.live() == nodes:
             self._extension_ms = 0

@@ -11,8 +11,6 @@ from hdfsd.blocks.datanodes import DataNode
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.config.second_replica import pipeline_min
 
-STEP_BLOCKS = 500
-
 
 @dataclass(slots=True)
 class StopImpact:
@@ -54,7 +52,7 @@ def stop_impact(
     # Both kinds of rows are taken at once: during a pause, an open block may become complete.
     rows = [storage.rows.copy() for node in leaving for storage in node.storages.values()]
     for number, part in enumerate(chain(list(blocks.open) if leaving else (), *rows)):
-        if number % STEP_BLOCKS == 0:
+        if number % blocks.sizes.surveyed_blocks_step == 0:
             yield
         row, layout = blocks.owner(part), blocks.layout(blocks.owner(part))
         is_written = part in blocks.open and any(s.node in leaving for s in blocks.expected(part))

@@ -38,3 +38,7 @@ finds_slow_disks = property(
     lambda own: own.outliers.disk_percentage > 0,
     lambda own, finds: setattr(own, "outliers", replace(own.outliers, disk_percentage=100 * finds)),
 )
+column_rows_min = property(
+    lambda own: own.sizes.block_columns_from,
+    lambda own, rows: setattr(own, "sizes", replace(own.sizes, block_columns_from=rows)),
+)

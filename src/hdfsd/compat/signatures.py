@@ -26,10 +26,11 @@ def limits(present: Callable[..., None], self: Any, /, *values: Any, **named: An
 
 
 def block_settings(present: Callable[..., None], self: Any, /, *values: Any, **named: Any) -> None:
-    finds_slow_disks = named.pop("finds_slow_disks", None)
+    former = {name: named.pop(name, None) for name in ("finds_slow_disks", "column_rows_min")}
     present(self, *values, **named)
-    if finds_slow_disks is not None:
-        self.finds_slow_disks = finds_slow_disks
+    for name, value in former.items():
+        if value is not None:
+            setattr(self, name, value)
 
 
 def namenode_settings(present: Callable[..., None], self: Any, /, **named: Any) -> None:

@@ -137,6 +137,53 @@ class Sizes:
     """The blocks from which it is faster to judge them at once (blocks.columns)."""
     removed_blocks_step: int = 6000
     """A group counts once for each unit."""
+    replica_batch: int = 3000
+    """The replicas of a report or a storage that are handled at once. If all are units of groups,
+    this takes about 10 ms."""
+    further_holders: int = 9
+    """The replicas beyond the third that a batch reads, so that one block can't make it large."""
+    first_window_rows: int = 1 << 16
+    """The first range of rows in which sets of rows are merged or intersected. It then doubles."""
+    single_replicas_step: int = 1000
+    """The replicas of full reports and queued messages that are processed singly."""
+    single_changes_step: int = 250
+    """The changes of an incremental report. Each takes up to about 0.1 ms."""
+    reported_deletions: int = 2000
+    """The deletions of an incremental report that are processed at once."""
+    evaluated_blocks_step: int = 1000
+    """The blocks whose replicas are counted singly."""
+    deferred_rows: int = 8000
+    """The changed blocks that are evaluated at once. If all are units or have surplus replicas,
+    this takes about 30 ms."""
+    skimmed_blocks_step: int = 16_000
+    """The rows of a scan of all blocks, or of a search for copies that have timed out."""
+    rescan_steps: int = 100
+    """The steps per round of the search for misplaced blocks, which must not delay copies."""
+    safe_mode_rows_step: int = 2000
+    cancelled_copies_step: int = 250
+    """The copies from or to dead DataNodes."""
+    lost_storages: int = 500
+    """The storages whose replicas are removed in common batches."""
+    returned_nodes: int = 40
+    """The DataNodes back in service whose blocks are checked in common batches."""
+    ordered_copies_step: int = 25
+    ordered_groups_step: int = 10
+    deletion_page_records: int = 4096
+    freed_entries_step: int = 10_000
+    """The entries of dropped queues."""
+    movable_blocks_step: int = 200
+    first_movable_batch: int = 8
+    """The rows of each storage that a balancer's list examines first. Most lists are short."""
+    movable_batch: int = 1000
+    cached_blocks_step: int = 1000
+    surveyed_blocks_step: int = 500
+    """The blocks that the totals and the check of a planned stop examine."""
+    summed_nodes_step: int = 200
+    metasave_lines_step: int = 1000
+    metasave_chars_step: int = 200_000
+    """A step also ends after this much text, because a path may have any length."""
+    located_templates: int = 10_000
+    """The cached locations, one for each sequence of storages. Each takes a kilobyte."""
 
     def without_batches(self) -> Sizes:
         """Returns sizes with which only the rules for single rows are used."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from hdfsd.base.errors import HdfsdError
@@ -188,8 +188,8 @@ class Cluster:
     def _namenode_settings(self, name: str) -> NameNodeSettings:
         conf = Configuration.parse([], self.options)
         settings = NameNodeSettings.from_configuration(conf, lambda host: host == name)
-        settings.blocks.column_rows_min = 2  # A seed's few blocks then reach the columnar rules.
-        return settings
+        # A seed's few blocks then reach the columnar rules.
+        return settings.with_sizes(replace(settings.blocks.sizes, block_columns_from=2))
 
     # --- the main functions of processes, like the wiring in daemons, on simulated ports ---
 

@@ -8,7 +8,6 @@ from collections.abc import Mapping
 import pytest
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
-from hdfsd.blocks import cached_blocks
 from hdfsd.blocks.cached_blocks import CachedBlocks
 from hdfsd.blocks.datanodes import DataNode
 from hdfsd.blocks.manager import BlockManager
@@ -17,6 +16,7 @@ from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.wire.messages import datanode, hdfs
 from tests.support.datanodes import registration
 from tests.support.fakes.small_namenode import INFO, POOL
+from tests.support.sizes import SetSizes
 
 Action = datanode.BlockIdCommandProto
 FIRST = 1 << 30
@@ -146,8 +146,8 @@ def test_a_standby_forgets_the_work_but_not_the_reports() -> None:
     assert len(rig.cached) == 1
 
 
-def test_a_newer_call_ends_an_older_one(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(cached_blocks, "BLOCKS_PER_STEP", 1)
+def test_a_newer_call_ends_an_older_one(set_sizes: SetSizes) -> None:
+    set_sizes(cached_blocks_step=1)
     rig = Rig(100)
     blocks = [rig.add(number, 10) for number in range(3)]
     older = rig.cached.assign(dict.fromkeys(blocks, 1))
@@ -155,6 +155,16 @@ def test_a_newer_call_ends_an_older_one(monkeypatch: pytest.MonkeyPatch) -> None
     rig.assign({blocks[2]: 1})
     assert list(older) == []
     assert rig.asked(rig.nodes[0]) == {Action.CACHE: [blocks[2]]}
+
+
+def test_the_end_of_the_active_role_ends_a_call(set_sizes: SetSizes) -> None:
+    set_sizes(cached_blocks_step=1)
+    rig = Rig(100)
+    steps = rig.cached.assign({rig.add(number, 10): 1 for number in range(3)})
+    next(steps)
+    rig.cached.drop_work()
+    list(steps)
+    assert rig.asked(rig.nodes[0]) == {}
 
 
 @pytest.mark.parametrize("capacity", [0, 10])

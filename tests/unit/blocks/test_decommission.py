@@ -158,8 +158,8 @@ def test_a_dead_datanode_has_left_at_once(world) -> None:
     assert world.manager.datanodes.get("uuid-a").admin_state == States.DECOMMISSIONED
 
 
-def test_blocks_that_are_deleted_during_the_check_are_not_missing(world, monkeypatch) -> None:
-    monkeypatch.setattr("hdfsd.blocks.decommission.STEP_BLOCKS", 1)
+def test_blocks_that_are_deleted_during_the_check_are_not_missing(world, set_sizes) -> None:
+    set_sizes(evaluated_blocks_step=1)
     world.add_node("a")
     for number in range(3):
         world.received("a", world.add_block(number, replication=1))
@@ -214,22 +214,22 @@ def test_a_few_blocks_are_checked_in_every_round_unless_the_site_has_set_the_int
     assert leaving.admin_state == States.DECOMMISSIONED
 
 
-def paused_check(world, monkeypatch):
+def paused_check(world, set_sizes):
     """Returns a round that has found enough other replicas for the first block of "a"."""
-    monkeypatch.setattr("hdfsd.blocks.decommission.STEP_BLOCKS", 1)
+    set_sizes(evaluated_blocks_step=1)
     world.manager.decommission.set_lists(lists(excluded=[1]))
     steps = world.manager.tick(world.now_ms)
     next(steps)
     return steps
 
 
-def test_a_datanode_stays_if_the_other_replica_is_lost_during_its_check(world, monkeypatch) -> None:
+def test_a_datanode_stays_if_the_other_replica_is_lost_during_its_check(world, set_sizes) -> None:
     leaving, other, _ = map(world.add_node, "abc")
     block = world.add_block(replication=1)
     world.received("a", block)
     world.manager.decommission.set_lists(lists(excluded=[1]))
     world.received("b", block)
-    steps = paused_check(world, monkeypatch)
+    steps = paused_check(world, set_sizes)
     world.manager.losses.remove_node(other, "it has died")
     list(steps)
     assert world.holders(block) == ["a"]
@@ -239,14 +239,14 @@ def test_a_datanode_stays_if_the_other_replica_is_lost_during_its_check(world, m
     assert leaving.admin_state == States.DECOMMISSIONED
 
 
-def test_a_datanode_stays_if_it_reports_a_volume_during_its_check(world, monkeypatch) -> None:
+def test_a_datanode_stays_if_it_reports_a_volume_during_its_check(world, set_sizes) -> None:
     leaving = world.add_node("a", storages=2, report=False)
     world.add_node("b")
     late, copied = (world.add_block(number, replication=1) for number in range(2))
     world.full_report("a", [copied])
     world.manager.decommission.set_lists(lists(excluded=[1]))
     world.received("b", copied)
-    steps = paused_check(world, monkeypatch)
+    steps = paused_check(world, set_sizes)
     world.full_report("a", [late], storage=1)
     list(steps)
     assert leaving.admin_state == States.DECOMMISSION_INPROGRESS

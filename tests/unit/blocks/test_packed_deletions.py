@@ -6,15 +6,14 @@ from itertools import takewhile
 import numpy as np
 import pytest
 
-from hdfsd.blocks import packed_deletions
 from hdfsd.blocks.packed_deletions import RECORD, PackedDeletions
 
 IDS = [first + n**5 for first in (-(2**63), -(2**40), 2**30) for n in range(15)]
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_the_queue_answers_as_a_dict_does(seed, monkeypatch):
-    monkeypatch.setattr(packed_deletions, "PAGE_RECORDS", 1 + 3 * seed)
+def test_the_queue_answers_as_a_dict_does(seed, set_sizes):
+    set_sizes(deletion_page_records=1 + 3 * seed)
     dice, queue, model = random.Random(seed), PackedDeletions(), {}
     for now in range(300):
         ids = dice.sample(IDS, dice.randrange(12))

@@ -8,7 +8,7 @@ import pytest
 from hdfsd.base.errors import IOFault, UnregisteredNode
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks.blockmap import BlockState, CorruptReason
-from hdfsd.blocks.columns.table import STEP_ROWS
+from hdfsd.config.sizes import ORDINARY
 from hdfsd.wire.replica_state import ReplicaState
 
 FINALIZED, RBW, RWR, RUR, TEMPORARY = ReplicaState
@@ -154,7 +154,7 @@ def start_long_report(world, name, blocks):
 
 
 def test_a_long_report_is_processed_in_steps(world):
-    count = 3 * STEP_ROWS + 3
+    count = 3 * ORDINARY.replica_batch + 3
     blocks = [world.add_block(number, replication=1) for number in range(count)]
     world.add_node("a")
     for what in blocks[:3]:
@@ -174,7 +174,9 @@ def test_a_long_report_is_processed_in_steps(world):
 
 @pytest.mark.parametrize("event", ["register", "report", "death"])
 def test_a_long_report_that_is_outdated_is_dropped(world, event):
-    blocks = [world.add_block(number, replication=1) for number in range(STEP_ROWS + 1)]
+    blocks = [
+        world.add_block(number, replication=1) for number in range(ORDINARY.replica_batch + 1)
+    ]
     world.add_node("a")
     world.received("a", blocks[-1])
     steps = start_long_report(world, "a", blocks[:-1])
@@ -191,7 +193,9 @@ def test_a_long_report_that_is_outdated_is_dropped(world, event):
 
 @pytest.mark.parametrize("comes_back", [False, True])
 def test_the_report_of_a_disk_ends_when_the_disk_fails(world, comes_back: bool) -> None:
-    blocks = [world.add_block(number, replication=1) for number in range(2 * STEP_ROWS)]
+    blocks = [
+        world.add_block(number, replication=1) for number in range(2 * ORDINARY.replica_batch)
+    ]
     world.add_node("a", storages=2)
     rows = [(one.block_id, one.num_bytes, one.gen_stamp, 0) for one in blocks]
     request = world.report_request("a", rows[1:])
@@ -205,7 +209,7 @@ def test_the_report_of_a_disk_ends_when_the_disk_fails(world, comes_back: bool) 
     list(steps)
     world.tick()
     assert [world.storage("a", index).rows.count for index in (0, 1)] == [0, 1]
-    assert world.manager.redundancy.needed.missing_count == STEP_ROWS
+    assert world.manager.redundancy.needed.missing_count == ORDINARY.replica_batch
 
 
 def test_a_new_report_clears_a_stamp_mismatch_but_not_a_bad_checksum(world):
@@ -360,15 +364,15 @@ def test_a_full_report_drops_queued_messages_that_it_does_not_renew(standby):
 
 
 def test_messages_that_arrive_during_a_long_report_stay_queued(standby):
-    blocks = [standby.add_block(number) for number in range(1, STEP_ROWS + 2)]
-    before = standby.block(STEP_ROWS + 2, stamp=1002)
-    during = standby.block(STEP_ROWS + 3, stamp=1002)
+    blocks = [standby.add_block(number) for number in range(1, ORDINARY.replica_batch + 2)]
+    before = standby.block(ORDINARY.replica_batch + 2, stamp=1002)
+    during = standby.block(ORDINARY.replica_batch + 3, stamp=1002)
     standby.received("a", before)
     steps = start_long_report(standby, "a", blocks)
     standby.received("a", during)
     list(steps)
     assert queued(standby) == 1
-    standby.add_block(STEP_ROWS + 3, stamp=1002)
+    standby.add_block(ORDINARY.replica_batch + 3, stamp=1002)
     assert standby.holders(during) == ["a"]
 
 

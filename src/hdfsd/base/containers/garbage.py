@@ -6,8 +6,6 @@ from collections.abc import Iterable, Iterator, Sized
 
 from hdfsd.base.containers.paged_dict import PagedDict
 
-STEP_ENTRIES = 10_000
-
 
 class Garbage:
     """Tables that nothing else refers to. Only lists and paged dicts are freed in parts."""
@@ -18,21 +16,22 @@ class Garbage:
     def add(self, tables: Iterable[Sized]) -> None:
         self._tables.extend(filter(None, tables))
 
-    def free(self) -> Iterator[None]:
+    def free(self, step: int = 10_000) -> Iterator[None]:
+        """Pauses after each `step` entries."""
         freed = 0
         while self._tables:
-            freed += self._free_part()
-            if freed >= STEP_ENTRIES:
+            freed += self._free_part(step)
+            if freed >= step:
                 freed = 0
                 yield
 
-    def _free_part(self) -> int:
+    def _free_part(self, step: int) -> int:
         table = self._tables.pop()
         count = len(table)
         if isinstance(table, PagedDict):
             table.drop_page()
         elif isinstance(table, list):
-            del table[-STEP_ENTRIES:]
+            del table[-step:]
         else:
             return count
         self.add([table])

@@ -35,13 +35,6 @@ Numbers = NDArray[np.int64]
 Mask = NDArray[np.bool_]
 Keys = Collection[int] | PagedDict[Any]
 
-HOLDERS_MAX = 12
-"""The greatest height of a matrix of holders, so that one block can't make it large."""
-STEP_ROWS = 3_000
-"""The number of replicas in a step. If all are units of groups, it takes about 10 ms."""
-STEP_STORAGES = 500
-"""The most storages whose rows are merged into common batches."""
-
 
 def take(column: array[int] | bytearray, rows: Numbers) -> NDArray[Any]:
     return np.asarray(column).take(rows)
@@ -198,13 +191,13 @@ class BlockTable:
         return found.T.astype(np.int64, order="C")
 
     def holders(self, rows: Numbers) -> Numbers:
-        """Returns the matrix of the slots of the rows' first HOLDERS_MAX replicas."""
+        """Returns the matrix of the slots of the rows' replicas, up to `further_holders`."""
         slots, extra = self._slots(rows), self.columns.extra
         if not slots[1].any():
             return slots[:1]
         if not extra or not len(wide := np.flatnonzero(among(rows, extra))):
             return slots
-        lists = [extra[row][: HOLDERS_MAX - WIDTH] for row in rows[wide].tolist()]
+        lists = [extra[row][: self.blocks.sizes.further_holders] for row in rows[wide].tolist()]
         further = np.zeros((max(map(len, lists)), len(rows)), np.int64)
         for level, line in enumerate(further):
             line[wide] = [each[level] + 1 if level < len(each) else 0 for each in lists]
@@ -213,7 +206,7 @@ class BlockTable:
     def are_unclear(self, rows: Numbers, holders: Numbers) -> Mask:
         """Returns which rows may have other good replicas than their `holders`."""
         found = among(rows, self.blocks.corrupt)
-        if len(holders) == HOLDERS_MAX:
+        if len(holders) == WIDTH + self.blocks.sizes.further_holders:
             found |= holders[-1] != 0
         return found
 

@@ -24,11 +24,9 @@ from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.manager_parts.writes import BlockWrites
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.repair.redundancy import Redundancy
+from hdfsd.config.sizes import ORDINARY
 from hdfsd.erasure.layout import Layout
 from hdfsd.wire.replica_state import ReplicaState
-
-REMOVAL_STEP = 6000
-"""The number of blocks that are removed in one step. A group counts once for each unit."""
 
 
 class BlockRules(NamedTuple):
@@ -54,7 +52,7 @@ class BlockEdits:
         reconciler: Reconciler,
         lifecycle: BlockLifecycle,
         writes: BlockWrites,
-        column_rows_min: int = REMOVAL_STEP,
+        column_rows_min: int = ORDINARY.block_columns_from,
     ) -> None:
         self._column_rows_min = column_rows_min
         self._blocks = blocks
@@ -234,7 +232,8 @@ class BlockEdits:
 
     def remove_unowned(self, kept: int = 0) -> None:
         """Removes as many of the waiting blocks as one step allows, except the first `kept`."""
-        ids = self.unowned[max(kept, len(self.unowned) - REMOVAL_STEP) :]
+        step = self._blocks.sizes.removed_blocks_step
+        ids = self.unowned[max(kept, len(self.unowned) - step) :]
         if len(ids) < self._column_rows_min:
             single = list(map(self._blocks.require_row, ids))
             del self.unowned[len(self.unowned) - len(ids) :]
@@ -253,7 +252,9 @@ class BlockEdits:
         rows, costs = table.owners(rows), np.ones(len(rows), np.int64)
         for layout, at in table.by_layout(rows):
             costs[at] = layout.units if layout else 1
-        return rows[-1 - costs[::-1].cumsum().searchsorted(REMOVAL_STEP) :]
+        return rows[
+            -1 - costs[::-1].cumsum().searchsorted(self._blocks.sizes.removed_blocks_step) :
+        ]
 
     def _remove_together(self, rows: Numbers) -> list[int]:
         """Removes complete blocks and groups. Returns those with corrupt or very many replicas,

@@ -5,8 +5,6 @@ Only an active NameNode sends commands (P5). Behaviour: Hadoop's DatanodeManager
 
 from __future__ import annotations
 
-import sys
-
 from hdfsd.blocks import located
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.columns.commands import deletion_command
@@ -19,6 +17,7 @@ from hdfsd.blocks.manager_parts.recoveries import BlockRecoveries
 from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.slow_datanodes import SlowDataNodes
 from hdfsd.blocks.striped.messages import reconstruction_command
+from hdfsd.config.sizes import OFF
 from hdfsd.wire.messages import datanode
 from hdfsd.wire.repair_room import RepairRoom, offered_room
 
@@ -39,7 +38,7 @@ class Heartbeats:
         lifecycle: BlockLifecycle,
         recoveries: BlockRecoveries,
         losses: Losses,
-        column_rows_min: int = sys.maxsize,
+        column_rows_min: int = OFF,
     ) -> None:
         self._column_rows_min = column_rows_min
         self._pool = pool

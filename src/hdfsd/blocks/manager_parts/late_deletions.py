@@ -12,7 +12,6 @@ from hdfsd.base.ids import BlockId
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.datanodes import Storage
 from hdfsd.blocks.repair.redundancy import Redundancy
-from hdfsd.blocks.repair.removals import STEP_BLOCKS
 from hdfsd.config.replicas.blocks import BlockSettings
 
 TIMEOUT_MS, CHECKS_MAX = 3_600_000, 1_000
@@ -43,5 +42,5 @@ class LateDeletions:
                     block = self._blocks.block(self._blocks.replica_row(block_id))
                     self._redundancy.removals.invalidate(storage.node, block)
             seen += 1
-            if seen % STEP_BLOCKS == 0:
+            if seen % self._blocks.sizes.evaluated_blocks_step == 0:
                 yield

@@ -7,7 +7,7 @@ from collections.abc import Generator, Iterator
 from hdfsd.blocks.datanodes import DataNodeRegistry
 from hdfsd.blocks.decommission import Decommission
 from hdfsd.blocks.queued_messages import QueuedMessage
-from hdfsd.blocks.reconcile import STEP_REPLICAS, Reconciler
+from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.repair.redundancy import Redundancy, cost_of
 from hdfsd.blocks.safemode import SafeMode
 
@@ -52,10 +52,10 @@ class BlockLifecycle:
         """Processes queued messages in steps, until `become_active` can do the rest in one. Call
         this after the last edit is applied. During the pauses, this NameNode is still a standby."""
         reconciler, queued = self._reconciler, self._reconciler.queued_messages
-        waiting = list(queued.block_ids)
-        while waiting and queued.count > STEP_REPLICAS:
+        waiting, step = list(queued.block_ids), self._datanodes.sizes.single_replicas_step
+        while waiting and queued.count > step:
             was_standby, reconciler.standby, cost = reconciler.standby, False, 0
-            while waiting and cost < STEP_REPLICAS:
+            while waiting and cost < step:
                 messages = queued.take(block_id := waiting.pop())
                 reconciler.replay_messages(messages)
                 cost += cost_of(block_id) * len(messages) or 1

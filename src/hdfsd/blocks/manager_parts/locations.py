@@ -62,7 +62,7 @@ class BlockLocations:
         self._pool = pool
         self._blocks = blocks
         self._datanodes = datanodes
-        self._located = located.LocatedBlocks(pool)
+        self._located = located.LocatedBlocks(pool, settings.sizes)
 
     def located_block(
         self,

@@ -8,16 +8,12 @@ from functools import partial
 
 import numpy as np
 
-from hdfsd.blocks.columns.table import STEP_ROWS, STEP_STORAGES
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.events import NODE_DEAD
 from hdfsd.blocks.leases import ReportLeases
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.rowset import RowSet
-
-STEP_LOST = 250
-"""A step ends once it has cancelled this many copies from or to dead nodes."""
 
 
 class Losses:
@@ -45,7 +41,7 @@ class Losses:
         """Removes some of the nodes that have died. Returns True if no such node is left."""
         cost = 0
         for node in self._datanodes.newly_dead(now_ms):
-            if cost >= STEP_LOST:
+            if cost >= self._datanodes.sizes.cancelled_copies_step:
                 return False
             cost += 1 + self._redundancy.pending.count_of(node)
             self._datanodes.expired_count += 1
@@ -71,16 +67,17 @@ class Losses:
     def remove_lost_replicas(self) -> Iterator[None]:
         """Removes the replicas of lost storages. A quick first pass over all of them, also over
         those that are lost meanwhile, takes the blocks that one more loss would destroy."""
-        table = self._redundancy.table
+        table, sizes = self._redundancy.table, self._datanodes.sizes
         while self.storages or self._second_pass:
             while self.storages:
-                lost = _still_lost(self.storages[-STEP_STORAGES:])
-                del self.storages[-STEP_STORAGES:]
+                lost = _still_lost(self.storages[-sizes.lost_storages :])
+                del self.storages[-sizes.lost_storages :]
                 for storage in lost:
                     storage.deleted_replicas.clear()
                     self._datanodes.lost_storage_count += bool(storage.rows.count)
                 for each in (self._first_pass, self._second_pass):
-                    each.append((lost, RowSet.merged(partial(_lost_rows, lost), STEP_ROWS)))
+                    batches = RowSet.merged(partial(_lost_rows, lost), sizes.replica_batch, sizes)
+                    each.append((lost, batches))
             current = self._first_pass or self._second_pass
             if (batch := next(current[-1][1], None)) is None:
                 current.pop()

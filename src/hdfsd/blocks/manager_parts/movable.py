@@ -22,9 +22,6 @@ from hdfsd.wire.messages import hdfs_server, namenode
 
 LISTED_MAX = 5_000
 EXAMINED_MAX = 500_000
-STEP_ROWS = 200
-FIRST_BATCH_ROWS, BATCH_ROWS_MAX = 8, 1_000
-"""The rows of each storage that are examined at once. Batches grow, since most lists are short."""
 
 
 class MovableBlocks:
@@ -53,7 +50,7 @@ class MovableBlocks:
         for number, found in enumerate(self._rows(self._storages(request), least_bytes), 1):
             if wanted_bytes <= 0 or len(listed) >= LISTED_MAX:
                 break
-            if found is None or number % STEP_ROWS == 0:
+            if found is None or number % self._blocks.sizes.movable_blocks_step == 0:
                 yield
             if found is None:
                 continue
@@ -75,7 +72,7 @@ class MovableBlocks:
                 break
             listed.append(entry)
             wanted_bytes -= length
-            if number % STEP_ROWS == 0:
+            if number % self._blocks.sizes.movable_blocks_step == 0:
                 yield
         return answer
 
@@ -104,15 +101,15 @@ class MovableBlocks:
         busy. None asks for a pause."""
         walks = [s.rows.around(self._dice.below(s.rows.count or 1)) for s in storages]
         turns = islice(chain.from_iterable(zip_longest(*walks, fillvalue=NO_ROW)), EXAMINED_MAX)
-        table, size = self._redundancy.table, FIRST_BATCH_ROWS
+        table, size = self._redundancy.table, self._blocks.sizes.first_movable_batch
         while len(rows := np.fromiter(islice(turns, size * len(walks)), np.int64)):
             used = (rows != NO_ROW).nonzero()[0]
             large = used[table.lengths(table.owners(rows[used])) >= least_bytes]
             for at, row in zip(large.tolist(), rows[large].tolist()):
                 yield storages[at % len(storages)], row
-            if len(rows) >= STEP_ROWS:
+            if len(rows) >= self._blocks.sizes.movable_blocks_step:
                 yield None
-            size = min(4 * size, BATCH_ROWS_MAX)
+            size = min(4 * size, self._blocks.sizes.movable_batch)
 
     def _entry(self, row: int, storage: Storage) -> hdfs_server.BlockWithLocationsProto | None:
         """Describes a block with the replicas that stay, if that of the storage is among them."""

@@ -19,6 +19,7 @@ from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.blocks.striped.locating import reported_unit
+from hdfsd.config.sizes import ORDINARY
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import datanode, hdfs
 from hdfsd.wire.replica_state import ReplicaState
@@ -28,11 +29,6 @@ _RECEIVING = datanode.ReceivedDeletedBlockInfoProto.RECEIVING
 _DELETED = datanode.ReceivedDeletedBlockInfoProto.DELETED
 Changes = datanode.BlockReceivedAndDeletedRequestProto
 _Entry = tuple[Storage, datanode.StorageReceivedDeletedBlocksProto]
-
-STEP_CHANGES = 250
-"""The number of changes that one step processes singly. Each takes up to about 0.1 ms."""
-STEP_DELETIONS = 2_000
-"""The number of deletions that one step processes together."""
 
 
 class ReplicaReports:
@@ -48,7 +44,7 @@ class ReplicaReports:
         reconciler: Reconciler,
         leases: ReportLeases,
         lifecycle: BlockLifecycle,
-        column_rows_min: int = STEP_CHANGES,
+        column_rows_min: int = ORDINARY.block_columns_from,
     ) -> None:
         self._column_rows_min = column_rows_min
         self._pool = pool
@@ -115,7 +111,7 @@ class ReplicaReports:
                 # The DataNode has stopped waiting for the answer to its full report.
                 storage.scan.newer_ids.update(int64(one.block.blockId) for one in entry.blocks)
         for work in self._process_entries(entries):
-            if (cost := cost + work) >= STEP_CHANGES:
+            if (cost := cost + work) >= self._blocks.sizes.single_changes_step:
                 cost = 0
                 yield
                 now_ms = max(now_ms, self._datanodes.now_ms)
@@ -137,7 +133,7 @@ class ReplicaReports:
         if sum(counts) >= self._column_rows_min:
             # This cost forces a pause before any work, so that the reports of many DataNodes don't
             # all run in one iteration of the event loop.
-            yield STEP_CHANGES
+            yield self._blocks.sizes.single_changes_step
             yield from self._process_columns(entries, counts)
             return
         for storage, entry in entries:
@@ -146,22 +142,23 @@ class ReplicaReports:
                 yield 1
 
     def _process_columns(self, entries: list[_Entry], counts: list[int]) -> Iterator[int]:
-        parts, node = [], entries[0][0].node
+        parts, node, sizes = [], entries[0][0].node, self._blocks.sizes
+        step, size = sizes.single_changes_step, sizes.reported_deletions
         for _, entry in entries:
             parts.append(change_columns(entry))
-            yield STEP_CHANGES if len(entry.blocks) > STEP_DELETIONS else 0
+            yield step if len(entry.blocks) > size else 0
         columns, numbers = np.hstack(parts), np.arange(len(entries)).repeat(counts)
         firsts = np.cumsum([0, *counts]).tolist()
-        for start in range(0, len(numbers), STEP_DELETIONS):
-            batch = slice(start, start + STEP_DELETIONS)
+        for start in range(0, len(numbers), size):
+            batch = slice(start, start + size)
             ids, stamps, statuses = columns[:, batch]
             slots = np.array([0 if one.failed else one.index + 1 for one, _ in entries])
             slots = slots[numbers[batch]] * (statuses == _DELETED)
             rows, is_left = self._remove_deleted(node, slots, ids.view(np.int64), stamps)
             for _ in self._redundancy.evaluate_all(rows):
-                yield STEP_CHANGES
+                yield step
             left = np.flatnonzero(is_left) + start
-            yield (len(ids) - len(left)) * STEP_CHANGES // STEP_DELETIONS
+            yield (len(ids) - len(left)) * step // size
             for at, number in zip(left.tolist(), numbers[left].tolist()):
                 storage, entry = entries[number]
                 self._process_change(storage, entry.blocks[at - firsts[number]])

@@ -10,7 +10,7 @@ import numpy as np
 
 from hdfsd.base.ids import BlockId
 from hdfsd.blocks.blockmap import BlockMap
-from hdfsd.blocks.columns.table import STEP_ROWS, BlockTable
+from hdfsd.blocks.columns.table import BlockTable
 from hdfsd.blocks.rowset import RowSet
 
 V = TypeVar("V")
@@ -29,7 +29,10 @@ class BlockQueue(Mapping[BlockId, V]):
         return self.rows.count
 
     def __iter__(self) -> Iterator[BlockId]:
-        table, batches = BlockTable(self._blocks), self.rows.batches(STEP_ROWS)
+        table, batches = (
+            BlockTable(self._blocks),
+            self.rows.batches(self._blocks.sizes.replica_batch),
+        )
         return chain.from_iterable(table.ids(np.asarray(rows)).tolist() for rows in batches)
 
     def __getitem__(self, block_id: BlockId) -> V:

@@ -7,12 +7,14 @@ from itertools import zip_longest
 
 from hdfsd.blocks.datanodes import DataNode
 from hdfsd.blocks.rowset import RowSet
+from hdfsd.config.sizes import ORDINARY, Sizes
 
 
 class WaitingRows:
     """The rows of the blocks or units in one queue."""
 
-    def __init__(self) -> None:
+    def __init__(self, sizes: Sizes = ORDINARY) -> None:
+        self._sizes = sizes
         self.rows = RowSet()
         self._next_row: dict[int, int] = {}
         """The row at which the next search begins, by the index of the storage."""
@@ -29,7 +31,7 @@ class WaitingRows:
         storages = [storage for storage in node.storages.values() if not storage.failed]
         storages.sort(key=lambda storage: self._next_row.get(storage.index, 0))
         found = [
-            self.rows.common(storage.rows, self._next_row.get(storage.index, 0), count)
+            self.rows.common(storage.rows, self._next_row.get(storage.index, 0), count, self._sizes)
             for storage in storages
         ]
         for rows in zip_longest(*found):

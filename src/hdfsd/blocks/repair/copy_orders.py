@@ -34,8 +34,6 @@ from hdfsd.ports.randomness import Dice
 from hdfsd.wire.messages import hdfs
 from hdfsd.wire.repair_room import RepairRoom
 
-STEP_COPIES = 25
-"""The number of blocks for which targets are chosen in one step."""
 FRUITLESS_REPAIRS_MAX = 100
 """The number of misplaced blocks without a better place, after which a round tries no others."""
 
@@ -79,7 +77,7 @@ class CopyOrders:
         self._dice = dice
         self._ledger = ledger
         self._needed = ledger.needed.queues
-        self._endangered = WaitingRows()
+        self._endangered = WaitingRows(blocks.sizes)
         self.endangered = self._endangered.rows
         """The rows of the blocks and groups that one more loss would end. The queue HIGHEST does
         not tell them from those with further replicas on leaving DataNodes. Rows are checked again
@@ -107,7 +105,7 @@ class CopyOrders:
                 self._passed += 1
             else:
                 rows.discard(row)
-            if number % STEP_COPIES == 0:
+            if number % self._blocks.sizes.ordered_copies_step == 0:
                 yield
 
     def _is_endangered(self, row: int) -> bool:
@@ -133,7 +131,7 @@ class CopyOrders:
 
     def schedule(self, now_ms: int) -> Iterator[None]:
         """Schedules one round of new copies: at most `work_multiplier` blocks per live node, those
-        with the fewest replicas first. Yields every STEP_COPIES. A block that can't be copied now
+        with the fewest replicas first. It works in steps. A block that can't be copied now
         waits until the others in its queue have had a turn.
 
         Groups have a budget of their own, which only orders use up: in a cluster with too few
@@ -149,7 +147,7 @@ class CopyOrders:
             for row in self._needed[queue].turns(budget):
                 budget -= 1
                 scheduled += self._schedule_block(row, queue, now_ms)
-                if budget and budget % STEP_COPIES == 0:
+                if budget and budget % self._blocks.sizes.ordered_copies_step == 0:
                     yield
         self.scheduled_count = scheduled + groups
         # A DataNode whose rack is unresolved is in the default rack only for the time being.
@@ -292,7 +290,7 @@ class CopyOrders:
                     fruitless += not is_ordered
             if fruitless == FRUITLESS_REPAIRS_MAX:
                 return
-            if number % STEP_COPIES == 0:
+            if number % self._blocks.sizes.ordered_copies_step == 0:
                 yield
 
     def _repairs(self, row: int) -> Callable[[DataNode], bool]:

@@ -9,8 +9,6 @@ import numpy as np
 from hdfsd.blocks.columns.table import BlockTable, Numbers
 from hdfsd.blocks.rowset import RowSet
 
-BATCH_ROWS = 8_000
-"""The number of rows in a step. If all are units or have surplus replicas, it takes about 30 ms."""
 HELD_HEARTBEATS = 5
 """A row with a lowered replication waits at most this many heartbeat intervals for further rows."""
 
@@ -46,7 +44,7 @@ class DeferredRows:
 
     def take(self, waiting: RowSet) -> Iterator[Numbers]:
         """Removes batches from one of the sets, and yields their rows that are still in use."""
-        for batch in waiting.batches(BATCH_ROWS):
+        for batch in waiting.batches(self._table.blocks.sizes.deferred_rows):
             waiting.discard_all(batch)
             rows = np.array(batch, np.int64)
             yield rows[self._table.inodes(rows) != 0]

@@ -36,7 +36,7 @@ def priority(live: int, replication: int, leaving: int = 0) -> int:
 class NeededCopies:
     def __init__(self, groups: GroupRepairs) -> None:
         self._groups = groups
-        self.rows = [WaitingRows() for _ in range(QUEUES)]
+        self.rows = [WaitingRows(groups.blocks.sizes) for _ in range(QUEUES)]
         self.queues = [BlockQueue(groups.blocks, waiting.rows, int) for waiting in self.rows]
         """The same rows, by block id."""
         self._count = 0

@@ -31,7 +31,7 @@ from hdfsd.blocks.pacing.grants import RepairGrants
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.placement.verdict import shortfall
 from hdfsd.blocks.repair.copy_orders import CopyOrders
-from hdfsd.blocks.repair.deferred_rows import BATCH_ROWS, DeferredRows
+from hdfsd.blocks.repair.deferred_rows import DeferredRows
 from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
 from hdfsd.blocks.repair.needed_copies import (
     BADLY_DISTRIBUTED,
@@ -41,7 +41,7 @@ from hdfsd.blocks.repair.needed_copies import (
     priority,
 )
 from hdfsd.blocks.repair.pending_copies import PendingCopies
-from hdfsd.blocks.repair.removals import STEP_BLOCKS, Removals, ReplicaCounts
+from hdfsd.blocks.repair.removals import Removals, ReplicaCounts
 from hdfsd.blocks.repair.surplus import Surplus
 from hdfsd.blocks.repair.verdicts import NO_QUEUE, Judge, Verdicts
 from hdfsd.blocks.striped.census import Census, Urgency
@@ -49,12 +49,8 @@ from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.ports.randomness import Dice
 
-SKIMMED_BLOCKS = 16_000
-"""The number of rows in one step of a scan."""
 GROUP_COST = 8
 """The number of replicated blocks that take as long as one group, if each is checked singly."""
-RESCAN_STEPS = 100
-"""The steps per round of the search for misplaced blocks, which must not delay urgent copies."""
 
 
 class Redundancy:
@@ -310,10 +306,12 @@ class Redundancy:
         left, cost = self._unsearched, 0
         if not left:
             left.extend(self.pending.block_ids)
-        some = (left.popleft() for _ in range(min(len(left), SKIMMED_BLOCKS)))
+        some = (
+            left.popleft() for _ in range(min(len(left), self._blocks.sizes.skimmed_blocks_step))
+        )
         for block_id in self.pending.expire(now_ms - self._settings.pending_timeout_ms, some):
             self.requeue_id(block_id)
-            if (cost := cost + cost_of(block_id)) >= STEP_BLOCKS:
+            if (cost := cost + cost_of(block_id)) >= self._blocks.sizes.evaluated_blocks_step:
                 break
         return not left
 
@@ -370,7 +368,7 @@ class Redundancy:
         without a change of their replicas."""
         if self.populating and self._take_topology_change():
             self._rescan = self._scan()
-        return islice(self._rescan, RESCAN_STEPS)
+        return islice(self._rescan, self._blocks.sizes.rescan_steps)
 
     def _take_topology_change(self) -> bool:
         """Returns whether a node with replicas has moved, or a rack that the policy can use has
@@ -392,26 +390,27 @@ class Redundancy:
         for rows in self._deferred.take_due(self._datanodes.now_ms):
             yield from self.evaluate_all(rows)
             yield
-        waiting = self.removals.postponed.detach()
+        waiting, step = self.removals.postponed.detach(), self._blocks.sizes.evaluated_blocks_step
         while waiting:
-            rows = self.table.replica_rows(np.fromiter(waiting.take(STEP_BLOCKS), np.int64))
+            rows = self.table.replica_rows(np.fromiter(waiting.take(step), np.int64))
             yield from self.evaluate_all(rows[rows != NO_ROW])
             yield
 
     def scan_all(self) -> Iterator[None]:
         """Fills the empty queues from all blocks (processMisReplicatedBlocks). A quicker pass first
         finds the blocks that one more loss would destroy."""
-        table = self.table
-        if len(table.columns.states) > SKIMMED_BLOCKS:
-            for rows in table.windows(SKIMMED_BLOCKS):
+        table, step = self.table, self._blocks.sizes.skimmed_blocks_step
+        if len(table.columns.states) > step:
+            for rows in table.windows(step):
                 yield from self.evaluate_all(table.endangered(rows, table.slots_except(())))
                 yield
         yield from self._scan()
 
     def _scan(self) -> Iterator[None]:
-        for rows in self.table.windows(SKIMMED_BLOCKS):
+        step = self._blocks.sizes.skimmed_blocks_step
+        for rows in self.table.windows(step):
             yield from self.evaluate_all(rows)
-            if len(self.table.columns.states) > SKIMMED_BLOCKS:
+            if len(self.table.columns.states) > step:
                 yield
 
     def keep_replicas(self, rows: Numbers, kept: Mask) -> Iterator[None]:
@@ -420,6 +419,13 @@ class Redundancy:
         yield from self.evaluate_all(rows)
 
     def remove_replicas(self, rows: Numbers, kept: Mask) -> None:
+        if len(rows) < self._blocks.sizes.block_columns_from:
+            for row in rows.tolist():
+                for storage in self._blocks.holders(row):
+                    if not kept[storage.index + 1]:
+                        self._blocks.remove_replica(row, storage)
+                        self.removals.removed(self._blocks.block_id(row), storage)
+            return
         ids = self.table.ids(rows)
         chosen, storages = self.excess.by_block.get_all(ids.tolist(), ()), self._blocks.storages
         for block_id, indexes in compress(zip(ids.tolist(), chosen), chosen):
@@ -471,7 +477,7 @@ class Redundancy:
         at once, and all others together in a later round."""
         if not self.populating:
             return
-        if self._prompt_count < self._settings.column_rows_min:
+        if self._prompt_count < self._settings.sizes.block_columns_from:
             self._prompt_count += 1
             self.evaluate(row)
         elif is_lowered:
@@ -484,13 +490,13 @@ class Redundancy:
         if self.populating and len(rows):
             waiting = self._deferred.reported
             waiting.add_all(packed(rows))
-            if waiting.count + len(rows) > BATCH_ROWS:
+            if waiting.count + len(rows) > self._blocks.sizes.deferred_rows:
                 yield from self.evaluate_reported()
 
     def evaluate_reported(self) -> Iterator[None]:
         for rows in self._deferred.take(self._deferred.reported):
             yield from self.evaluate_all(rows)
-            if len(rows) >= STEP_BLOCKS:
+            if len(rows) >= self._blocks.sizes.evaluated_blocks_step:
                 yield
 
     def _evaluate_each(self, rows: deque[int]) -> Iterator[None]:
@@ -499,7 +505,9 @@ class Redundancy:
             row = rows.popleft()
             if self._blocks.inode_id(row):  # Otherwise the block was removed meanwhile.
                 self.evaluate(row)
-            if (cost := cost + cost_of(self._blocks.block_id(row))) >= STEP_BLOCKS:
+            if (
+                cost := cost + cost_of(self._blocks.block_id(row))
+            ) >= self._blocks.sizes.evaluated_blocks_step:
                 cost = 0
                 yield
 

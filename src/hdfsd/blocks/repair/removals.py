@@ -41,8 +41,6 @@ from hdfsd.blocks.repair.surplus import Surplus
 from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.config.replicas.blocks import BlockSettings
 
-STEP_BLOCKS = 1_000
-"""The number of blocks that are checked in one step."""
 REMEMBERED_MOVES_MAX = 100_000
 CONFIRMATION_HEARTBEATS = 20
 """The number of heartbeat intervals after which an unconfirmed deletion is ordered again (P22)."""
@@ -205,7 +203,7 @@ class Removals:
         are queued again, because the command may have been lost."""
         for number, block_id in enumerate(self._excess.blocks_on(storage), 1):
             self.requeue_deletion(storage, block_id)
-            if number % STEP_BLOCKS == 0:
+            if number % self._blocks.sizes.evaluated_blocks_step == 0:
                 yield
 
     def requeue_deletion(self, storage: Storage, block_id: BlockId) -> None:
@@ -220,7 +218,7 @@ class Removals:
         self.garbage.add(node.cancel_work())
 
     def free_cancelled_deletions(self) -> Iterator[None]:
-        return self.garbage.free()
+        return self.garbage.free(self._blocks.sizes.freed_entries_step)
 
     # --- surplus replicas ----------------------------------------------------------------------
 
@@ -401,12 +399,12 @@ class Removals:
         """Returns which deletions are safe, and which of the others must wait. The rest is for
         `_decide_deletion`."""
         is_safe, may_wait = np.zeros((2, len(deletions)), np.bool_)
-        if len(deletions) >= self._settings.column_rows_min:
+        if len(deletions) >= self._settings.sizes.block_columns_from:
             order = deletions["id"].argsort()  # Neighbouring ids share the processor's cache.
             rows = np.empty_like(order)
             rows[order] = self._ledger.table.replica_rows(deletions["id"][order])
             is_safe = rows == NO_ROW
-            if len(at := np.flatnonzero(~is_safe)) >= self._settings.column_rows_min:
+            if len(at := np.flatnonzero(~is_safe)) >= self._settings.sizes.block_columns_from:
                 known = deletions.take(at)
                 is_safe[at], may_wait[at] = self._ledger.surplus.check(node, rows[at], known)
         return is_safe, may_wait

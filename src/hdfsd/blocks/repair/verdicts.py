@@ -97,7 +97,7 @@ class Judge:
     def verdicts(self, rows: Numbers) -> Verdicts:
         """Judges rows that are in use. A few rows are all left undecided, which is faster."""
         found = Verdicts(rows, self._table.owners(rows))
-        if len(rows) >= self._settings.column_rows_min:
+        if len(rows) >= self._settings.sizes.block_columns_from:
             for layout, at in self._table.by_layout(found.owners):
                 if layout is None:
                     self._judge_blocks(found, at)
@@ -188,7 +188,7 @@ class Judge:
         if self._awaited:
             is_unclear |= among(table.ids(rows), self._awaited)
         live, maintained, leaving = (
-            (kinds == kind).sum(0, np.int8) for kind in (_LIVE, _MAINTAINED, _LEAVING)
+            (kinds == kind).sum(0, np.int16) for kind in (_LIVE, _MAINTAINED, _LEAVING)
         )
         return _Counts(live, maintained, leaving, nodes * (kinds != _LEAVING), is_unclear)
 

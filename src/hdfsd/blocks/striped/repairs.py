@@ -34,9 +34,6 @@ from hdfsd.blocks.striped.spread import Spread, striped_policy
 from hdfsd.blocks.striped.unfinished import UnfinishedUnits
 from hdfsd.config.replicas.blocks import BlockSettings
 
-STEP_GROUPS = 10
-"""The number of groups for which targets are chosen in one step."""
-
 
 class Ledger(Orders, Protocol):
     """The part of blocks.repair.redundancy that treats units like other replicas."""
@@ -77,7 +74,7 @@ class GroupRepairs:
         self._ledger = ledger
         self.queues = [BlockQueue(blocks, RowSet(), blocks.unit_rows) for _ in Urgency]
         """The groups that need work, with the rows of their units, by urgency."""
-        self.waiting = [WaitingRows() for _ in Urgency]
+        self.waiting = [WaitingRows(blocks.sizes) for _ in Urgency]
         self.unfinished = UnfinishedUnits(blocks, datanodes, settings.pending_timeout_ms)
 
     def census(self, row: int) -> Census:
@@ -138,7 +135,7 @@ class GroupRepairs:
         for number, row in enumerate(self.queues[urgency].turns(budget), 1):
             if self.requeue(row) is urgency:
                 scheduled += self.order(row, urgency, now_ms)
-            if number % STEP_GROUPS == 0:
+            if number % self._blocks.sizes.ordered_groups_step == 0:
                 yield
         return scheduled
 

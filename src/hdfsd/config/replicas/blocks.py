@@ -71,8 +71,6 @@ class BlockSettings:
         "dfs.client.block.write.replace-datanode-on-failure.best-effort", optional=True
     )
     """Whether the site's Java clients continue when they get no replacement for a DataNode."""
-    column_rows_min: int = field(default=24, kw_only=True)
-    """The number of blocks from which it is faster to judge them at once (blocks.columns)."""
     sizes: Sizes = field(default=ORDINARY, kw_only=True)
     requires_second_replica: bool = field(default=False, kw_only=True)
     avoid_suspects_for_read: bool = setting("dfs.namenode.avoid.read.stale.datanode", unset=True)

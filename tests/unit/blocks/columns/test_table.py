@@ -3,7 +3,6 @@ from __future__ import annotations
 import numpy as np
 
 from hdfsd.base.ids import Block
-from hdfsd.blocks.repair import redundancy
 from hdfsd.erasure.layout import BUILT_IN
 
 
@@ -32,8 +31,8 @@ def test_a_loss_queues_last_replicas_first(world):
     assert world.manager.redundancy.needed.count == 3
 
 
-def test_a_scan_queues_last_replicas_first_and_pins_no_column(worlds, monkeypatch):
-    monkeypatch.setattr(redundancy, "SKIMMED_BLOCKS", 2)
+def test_a_scan_queues_last_replicas_first_and_pins_no_column(worlds, set_sizes):
+    set_sizes(skimmed_blocks_step=2)
     world = worlds(active=False, column_rows_min=1)
     for number, names in enumerate(["ab"] * 5 + ["a"]):
         world.add_replicas(names, last := world.add_block(number))

@@ -22,8 +22,8 @@ def test_what_the_former_active_did_not_have_deleted_the_next_one_does(worlds):
     assert world.deletions(world.heartbeat("a")) == []
 
 
-def test_a_backlog_of_messages_is_replayed_in_steps_and_undoes_no_newer_one(worlds, monkeypatch):
-    monkeypatch.setattr("hdfsd.blocks.manager_parts.lifecycle.STEP_REPLICAS", 10)
+def test_a_backlog_of_messages_is_replayed_in_steps_and_undoes_no_newer_one(worlds, set_sizes):
+    set_sizes(single_replicas_step=10)
     world = worlds(active=False)
     manager, blocks = world.manager, [world.add_block(number) for number in range(35)]
     world.add_node("a")

@@ -66,9 +66,10 @@ def test_hot_blocks_only_fill_up(world) -> None:
     assert len(lengths(world, size=200, hot={0, 1, 2})) == 2
 
 
-def test_the_reply_and_the_work_are_bounded(world, monkeypatch) -> None:
+def test_the_reply_and_the_work_are_bounded(world, monkeypatch, set_sizes) -> None:
     fill(world, 50)
-    for name, value in {"LISTED_MAX": 10, "EXAMINED_MAX": 30, "STEP_ROWS": 5}.items():
+    set_sizes(movable_blocks_step=5)
+    for name, value in {"LISTED_MAX": 10, "EXAMINED_MAX": 30}.items():
         monkeypatch.setattr(movable, name, value)
     assert len(lengths(world)) == 10
     assert listing(world, least=1000) == ([], 2)

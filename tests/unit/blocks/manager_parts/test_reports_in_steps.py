@@ -8,7 +8,8 @@ import pytest
 
 from bench.age.jobs_namenode import DrivenNameNode
 from hdfsd.base.errors import IOFault
-from hdfsd.blocks.manager_parts.reports import STEP_CHANGES, Changes
+from hdfsd.blocks.manager_parts.reports import Changes
+from hdfsd.config.sizes import ORDINARY
 from tests.support.fakes.small_namenode import call
 from tests.unit.blocks.conftest import DELETED, RECEIVED
 
@@ -17,7 +18,7 @@ from tests.unit.blocks.conftest import DELETED, RECEIVED
 def test_a_long_report_pauses_and_gives_way_to_a_newer_one(is_overtaken):
     node = DrivenNameNode()
     node.add_nodes("a")
-    blocks = [node.create(f"/f{number}") for number in range(2 * STEP_CHANGES + 1)]
+    blocks = [node.create(f"/f{number}") for number in range(2 * ORDINARY.single_changes_step + 1)]
     (sender,) = node.blocks.datanodes.nodes()
 
     def send(status, some):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.blocks.repair.copy_orders import STEP_COPIES
+from hdfsd.config.sizes import ORDINARY
 
 
 def test_a_source_has_only_so_many_streams(worlds):
@@ -48,19 +48,19 @@ def test_blocks_that_can_not_be_copied_do_not_delay_others(worlds):
 
 
 def test_a_large_round_of_copies_pauses_and_ends_with_the_right_to_command(worlds):
-    world = worlds(work_multiplier=2 * STEP_COPIES, streams_hard_max=1000)
+    world = worlds(work_multiplier=2 * ORDINARY.ordered_copies_step, streams_hard_max=1000)
     for name in "ab":
         world.add_node(name)
-    for number in range(4 * STEP_COPIES):
+    for number in range(4 * ORDINARY.ordered_copies_step):
         world.received("a", world.add_block(number, replication=2))
     source = world.manager.datanodes.get("uuid-a")
     steps = world.manager.tick(world.now_ms)
     while not source.transfers:
         next(steps)
-    assert len(source.transfers) == STEP_COPIES
+    assert len(source.transfers) == ORDINARY.ordered_copies_step
     world.manager.safe_mode.enter()
     list(steps)
-    assert len(source.transfers) == STEP_COPIES
+    assert len(source.transfers) == ORDINARY.ordered_copies_step
 
 
 @pytest.mark.parametrize(("suspect", "source"), [("a", "b"), ("b", "a")])

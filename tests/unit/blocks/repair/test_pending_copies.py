@@ -49,8 +49,8 @@ def test_committed_blocks_wait_for_their_pipeline_before_they_are_copied(world):
     assert world.manager.redundancy.pending.count == 0
 
 
-def test_overdue_copies_are_searched_in_steps(worlds, monkeypatch):
-    monkeypatch.setattr("hdfsd.blocks.repair.redundancy.SKIMMED_BLOCKS", 10)
+def test_overdue_copies_are_searched_in_steps(worlds, set_sizes):
+    set_sizes(skimmed_blocks_step=10)
     world = worlds(pending_timeout_ms=MINUTE)
     ledger, node = world.manager.redundancy, world.add_node("a")
     for number in range(30):

@@ -9,7 +9,6 @@ import pytest
 from hdfsd.blocks.blockmap import CorruptReason
 from hdfsd.blocks.host_lists import HostEntry, HostLists
 from hdfsd.blocks.placement.verdict import shortfall
-from hdfsd.blocks.repair import redundancy
 from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.wire.messages import hdfs
 from hdfsd.wire.storage_policies import ARCHIVE, COLD, DISK, HOT, ONE_SSD, SSD, WARM
@@ -47,9 +46,9 @@ def use_policy(world, policy):
 # --- repairs ---
 
 
-def test_blocks_are_repaired_in_steps_when_a_second_rack_appears(worlds, monkeypatch):
-    monkeypatch.setattr(redundancy, "SKIMMED_BLOCKS", 2)
-    monkeypatch.setattr(redundancy, "RESCAN_STEPS", 1)
+def test_blocks_are_repaired_in_steps_when_a_second_rack_appears(worlds, set_sizes):
+    set_sizes(skimmed_blocks_step=2)
+    set_sizes(rescan_steps=1)
     world = build(worlds, NINE[:3])
     world.settings.work_multiplier = 0
     blocks = [stored(world, "a0 a1 a2", number) for number in range(4)]

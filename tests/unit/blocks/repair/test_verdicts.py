@@ -131,9 +131,9 @@ def remove_singly(table, rows, kept):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
-def test_a_random_history_has_the_same_effects_row_by_row(worlds, monkeypatch, seed):
-    monkeypatch.setattr(reconcile, "STEP_ROWS", 16)
-    monkeypatch.setattr(redundancy, "SKIMMED_BLOCKS", 100)
+def test_a_random_history_has_the_same_effects_row_by_row(worlds, monkeypatch, set_sizes, seed):
+    set_sizes(replica_batch=16)
+    set_sizes(skimmed_blocks_step=100)
     in_columns = list(history(worlds, seed, 1))
     monkeypatch.setattr(native, "AVAILABLE", False)
     assert in_columns == list(history(worlds, seed, 1))

@@ -12,17 +12,17 @@ from hdfsd.editlog.ops import DeleteOp, ReassignLeaseOp
 from hdfsd.namespace.mutate import files_in_recovery
 from hdfsd.wire.messages import client_namenode as pb
 from tests.support.deep_trees import lines_by_step, lines_of
+from tests.support.sizes import SetSizes
 
 NAMES = [f"node{number}" for number in range(20)]
 STEP, FILES = 20, 200
 
 
 @pytest.fixture
-def node(monkeypatch: pytest.MonkeyPatch) -> DrivenNameNode:
+def node(set_sizes: SetSizes) -> DrivenNameNode:
     """Returns a NameNode whose steps have more blocks than any one DataNode."""
-    monkeypatch.setattr("hdfsd.blocks.decommission.STEP_BLOCKS", STEP)
-    monkeypatch.setattr("hdfsd.blocks.repair.redundancy.STEP_BLOCKS", STEP)
-    monkeypatch.setattr("hdfsd.blocks.manager_parts.losses.STEP_LOST", STEP)
+    set_sizes(evaluated_blocks_step=STEP)
+    set_sizes(cancelled_copies_step=STEP)
     made = DrivenNameNode()
     made.add_nodes(*NAMES)
     return made
@@ -99,9 +99,9 @@ def test_blocking_files_are_found_without_visiting_closed_ones(node: DrivenNameN
 
 
 def test_a_round_finishes_the_new_replication_of_a_long_file(
-    node: DrivenNameNode, monkeypatch: pytest.MonkeyPatch
+    node: DrivenNameNode, set_sizes: SetSizes
 ) -> None:
-    monkeypatch.setattr(node.blocks.settings, "column_rows_min", STEP)
+    set_sizes(block_columns_from=STEP)
     blocks = [node.create(f"/f{number}") for number in range(FILES)]
     for block in blocks:
         node.received(block, *NAMES[:3])

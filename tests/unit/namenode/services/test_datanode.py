@@ -7,7 +7,7 @@ import pytest
 
 from hdfsd.base.errors import IOFault, UnregisteredNode
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
-from hdfsd.blocks.columns.table import STEP_ROWS
+from hdfsd.config.sizes import ORDINARY
 from hdfsd.editlog.ops import RollingUpgradeFinalizeOp, RollingUpgradeStartOp
 from hdfsd.namenode.services.datanode import DatanodeLifelineService
 from hdfsd.namenode.state.allowed_calls import HAState
@@ -183,8 +183,8 @@ def long_report(state, service):
     """A block report that is processed in three steps."""
     reg = register(service)
     service.send_heartbeat(heartbeat(reg), CALL)
-    longs = [3 * STEP_ROWS, 0]
-    for number in range(3 * STEP_ROWS):
+    longs = [3 * ORDINARY.replica_batch, 0]
+    for number in range(3 * ORDINARY.replica_batch):
         what = Block(BlockId(FIRST + number), 10, GenStamp(1001))
         state.blocks.edits.add_block(InodeId(16386 + number), what, 1, False)
         longs += [what.block_id, 10, 1001]
@@ -212,7 +212,11 @@ def test_the_loop_runs_between_the_steps_of_a_full_report(state, service):
         return seen, report.result()
 
     seen, reply = asyncio.run(scene())
-    assert sorted(set(seen))[:3] == [STEP_ROWS, 2 * STEP_ROWS, 3 * STEP_ROWS]
+    assert sorted(set(seen))[:3] == [
+        ORDINARY.replica_batch,
+        2 * ORDINARY.replica_batch,
+        3 * ORDINARY.replica_batch,
+    ]
     assert not reply.HasField("cmd")
 
 
@@ -223,12 +227,12 @@ def test_a_full_report_waits_while_a_transition_is_under_way(state, service):
         state.in_transition = True
         report = asyncio.ensure_future(service.block_report(request, CALL))
         await asyncio.sleep(0.05)
-        assert state.blocks.blocks.safe_count == STEP_ROWS
+        assert state.blocks.blocks.safe_count == ORDINARY.replica_batch
         state.in_transition = False
         await report
 
     asyncio.run(scene())
-    assert state.blocks.blocks.safe_count == 3 * STEP_ROWS
+    assert state.blocks.blocks.safe_count == 3 * ORDINARY.replica_batch
 
 
 def test_a_report_of_an_unknown_node_is_answered_with_register(service):

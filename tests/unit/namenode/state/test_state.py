@@ -9,7 +9,7 @@ import pytest
 from hdfsd.base.errors import IllegalArgument, InvariantBroken, StandbyError
 from hdfsd.base.ids import Block, BlockId, GenStamp, TxId
 from hdfsd.blocks.blockmap import BlockState
-from hdfsd.blocks.manager_parts.edits import REMOVAL_STEP
+from hdfsd.config.sizes import ORDINARY
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namenode.state.allowed_calls import HAState
@@ -270,7 +270,7 @@ def test_an_empty_namespace_belongs_to_the_superuser() -> None:
     ],
 )
 def test_a_step_of_a_deletion_is_bounded_by_its_blocks(files: int, last: EditOp) -> None:
-    state, each = fresh(), 3 * REMOVAL_STEP // files
+    state, each = fresh(), 3 * ORDINARY.removed_blocks_step // files
     replay(state, [ops.MkdirOp(16386, "/d", 5, 5, OWNER)])
     for n in range(files):
         ids = range(FIRST.block_id + n * each, FIRST.block_id + (n + 1) * each)
@@ -285,14 +285,14 @@ def test_a_step_of_a_deletion_is_bounded_by_its_blocks(files: int, last: EditOp)
     replay(state, [last])
     assert len(counts) > 1, "the background work is told"
     counts += [len(state.blocks.blocks) for _ in state.free_waiting()]
-    assert (counts[0], counts[-1]) == (3 * REMOVAL_STEP, 0)
-    assert all(before - after <= REMOVAL_STEP for before, after in pairwise(counts))
+    assert (counts[0], counts[-1]) == (3 * ORDINARY.removed_blocks_step, 0)
+    assert all(before - after <= ORDINARY.removed_blocks_step for before, after in pairwise(counts))
 
 
 def test_a_caller_with_no_snapshot_cleanup_to_await_removes_no_blocks() -> None:
     """Each `getQuotaUsage` is such a caller, and many of them may run without a pause."""
     state = fresh()
-    ids = range(FIRST.block_id, FIRST.block_id + REMOVAL_STEP + 10)
+    ids = range(FIRST.block_id, FIRST.block_id + ORDINARY.removed_blocks_step + 10)
     blocks = [Block(BlockId(one), LENGTH, FIRST.gen_stamp) for one in ids]
     replay(state, [add_op("/f", 16386), close_op("/f", *blocks), ops.DeleteOp("/f", 5)])
     assert list(state.free_snapshot_states()) == []
