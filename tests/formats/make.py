@@ -8,6 +8,7 @@ already been recorded. Run it once for each release:
     .venv/bin/python -m tests.formats.make 315cea63 2
     .venv/bin/python -m tests.formats.make 52888e77 3
     .venv/bin/python -m tests.formats.make bbabd438 4
+    .venv/bin/python -m tests.formats.make 83779d45 5
 
 The daemons are those of the commit, in a checkout that is removed in the end; the clients are
 Hadoop's own (`make interop` fetches them). Existing directories are never changed: test_formats.py
@@ -34,6 +35,7 @@ from typing import Any
 from tests.interop.hadoop import Hadoop, jars, wait_for_port
 from tests.interop.java_shell import JavaShell
 from tests.interop.namespace_work import prepare_local, work
+from tests.support.archives import attributes_of
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -161,6 +163,7 @@ def pack(cluster: Path, target: Path) -> None:
     def anonymous(entry: tarfile.TarInfo) -> tarfile.TarInfo:
         entry.uid = entry.gid = 0
         entry.uname = entry.gname = "root"
+        entry.pax_headers = attributes_of(cluster / entry.name)
         return entry
 
     with tarfile.open(target, "w:xz") as archive:
@@ -201,16 +204,15 @@ def main(commit: str, directory: str) -> None:
     with tempfile.TemporaryDirectory(prefix="hdfsd-format-") as name:
         root = Path(name)
         checkout = root / "checkout"
-        git = ("git", "-C", str(ROOT), "worktree")
-        subprocess.run([*git, "add", "--detach", str(checkout), commit], check=True)
         try:
+            checkout.mkdir()
+            source = subprocess.check_output(["git", "-C", str(ROOT), "archive", commit])
+            subprocess.run(["tar", "-x", "-C", str(checkout)], input=source, check=True)
             subprocess.run([sys.executable, "hatch_build.py"], cwd=checkout, check=True)
             make(Version(checkout, root / "cluster"), root, lib, target)
         except BaseException:
             shutil.rmtree(target)
             raise
-        finally:
-            subprocess.run([*git, "remove", "--force", str(checkout)], check=True)
 
 
 if __name__ == "__main__":

@@ -28,7 +28,7 @@ from hdfsd.namespace.apply import apply
 from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.coordination import Breadcrumb
-from tests.formats import copies, restores
+from tests.formats import copies, damage, restores
 from tests.formats.features import ARCHIVE, FILES, POLICY, PORT_BASE
 from tests.support.archives import unpack
 from tests.support.image_records import records
@@ -186,6 +186,29 @@ def test_a_restored_cluster_still_knows_its_discarded_history(
         "the old replicas to go", lambda: not restores.holds_discarded(tmp_path / "data")
     )
     assert cluster.api.fs.cat("/*") == restores.FILES
+
+
+@pytest.mark.system
+@pytest.mark.parametrize(
+    "archive", sorted(HERE.glob(f"*/{damage.ARCHIVE}")), ids=lambda p: p.parent.name
+)
+def test_kept_segments_stay_and_spare_copies_still_repair(
+    archive: Path, tmp_path: Path, start_own_cluster: Callable[..., Any]
+) -> None:
+    unpack(archive, tmp_path)
+    kept = {path: path.read_bytes() for path in damage.kept_files(tmp_path)}
+    assert sorted(path.suffix for path in kept) == [".corrupt", ".torn"]
+    # Only the recorded attributes can show these flips, because the files still parse.
+    version = tmp_path / "data/nn1/current/VERSION"
+    promise = tmp_path / "data/jn3/hdfsd/current/last-promised-epoch"
+    recorded = version.read_bytes()
+    damage.flip(version, recorded.index(b"namespaceID=") + len("namespaceID=") + 1)
+    damage.flip(promise, 0)
+    cluster = start_own_cluster("--port-base", str(cluster_ports(40)[0]), directory=tmp_path)
+    assert cluster.api.fs.cat("/*") == damage.FILES
+    assert version.read_bytes() == recorded
+    assert f"{promise} is damaged, and is restored" in cluster.log("jn3")
+    assert {path: path.read_bytes() for path in damage.kept_files(tmp_path)} == kept
 
 
 def await_closed(cluster: Any, path: str) -> None:

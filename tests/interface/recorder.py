@@ -1,7 +1,8 @@
 """Adapter. What users' programs rely on, asked from outside: a running cluster and its commands.
 
-The files `recorded-1.json` to `recorded-5.json` hold the answers of the releases 7ccf253, b957bb6c,
-315cea63, 52888e77 and bbabd438. Whatever is in them stays. A release adds a file of its own:
+The files `recorded-1.json` to `recorded-6.json` hold the answers of the releases 7ccf253, b957bb6c,
+315cea63, 52888e77, bbabd438 and 83779d45. Whatever is in them stays. A release adds a file of its
+own:
 
     python -m tests.interface.recorder > tests/interface/recorded-N.json
 """
@@ -30,7 +31,7 @@ COMMANDS = (
     *("debug", "jmxget", "daemonlog", "cacheadmin", "doctor", "oiv", "classpath", "envvars"),
     *("completion", "kms", "init", "prepare", "fetchdt", "kerbname", "key", "ec", "crypto"),
     *("diskbalancer", "balancer", "mover", "sps", "migrate", "credential"),
-    *("backup", "distcp", "mirror", "mount", "usage", "ok-to-stop", "tickler"),
+    *("backup", "distcp", "mirror", "mount", "usage", "ok-to-stop", "tickler", "await-mounts"),
 )
 USAGES = (
     *((command, "--help") for command in COMMANDS),

@@ -1,4 +1,4 @@
-"""Adapter. Unpacks the archives that belong to the tests."""
+"""Adapter. Unpacks the archives that belong to the tests, with their extended attributes."""
 
 from __future__ import annotations
 
@@ -6,14 +6,31 @@ import os
 import tarfile
 from pathlib import Path
 
+ATTRIBUTE_PREFIX = "SCHILY.xattr."
+"""The start of the headers in which GNU tar keeps extended attributes."""
+
+
+def attributes_of(path: Path) -> dict[str, str]:
+    """Returns the headers for a file's extended attributes of the namespace `user`."""
+    return {
+        ATTRIBUTE_PREFIX + name: os.getxattr(path, name).decode(errors="surrogateescape")
+        for name in os.listxattr(path)
+        if name.startswith("user.")
+    }
+
 
 def unpack(archive: Path, target: Path) -> None:
     """The files belong to the current user, also if that is root."""
     with tarfile.open(archive) as packed:
         if hasattr(tarfile, "data_filter"):
             packed.extractall(target, filter="data")
-            return
-        # Debian 12 has Python 3.11.2, and filters came with 3.11.4.
-        for member in packed.getmembers():
-            member.uid, member.gid, member.uname, member.gname = os.getuid(), os.getgid(), "", ""
-        packed.extractall(target)
+        else:
+            # Debian 12 has Python 3.11.2, and filters came with 3.11.4.
+            for one in packed.getmembers():
+                one.uid, one.gid, one.uname, one.gname = os.getuid(), os.getgid(), "", ""
+            packed.extractall(target)
+        for one in packed.getmembers():
+            for key, text in one.pax_headers.items():
+                if key.startswith(ATTRIBUTE_PREFIX):
+                    value = text.encode(errors="surrogateescape")
+                    os.setxattr(target / one.name, key.removeprefix(ATTRIBUTE_PREFIX), value)

@@ -26,7 +26,7 @@ from tests.system.witnesses import Watch, ask_active
 
 pytestmark = pytest.mark.system
 
-FIRST_RELEASE, LAST_RELEASE = "7ccf253", "bbabd438"
+FIRST_RELEASE, LAST_RELEASE = "7ccf253", "83779d45"
 DATANODES = 3
 BLOCK_BYTES = 1 << 20
 PACKETS = 8
@@ -211,13 +211,17 @@ class Exchange:
         pytest.param(FIRST_RELEASE, True, marks=pytest.mark.soak),
     ],
 )
-def test_an_upgrade_under_a_writer(cluster: MiniCluster, goes_back: bool) -> None:
+def test_an_upgrade_under_a_writer(
+    cluster: MiniCluster, old_release: Mapping[str, str], goes_back: bool
+) -> None:
     client = Client(cluster)
+    old = [sys.executable, "-c", "import hdfsd; print(hdfsd.__version__)"]
+    released = subprocess.check_output(old, env={**os.environ, **old_release}, text=True).strip()
     with Watch(cluster) as watch:
         exchange = Exchange(cluster, watch, client)
         with client.writing():
             client.wait_for_more()
-            assert f"hdfsd {__version__}," not in cluster.log("nn1")
+            assert released == __version__ or f"hdfsd {__version__}," not in cluster.log("nn1")
             exchange.all(exchange.upgrade)
             if goes_back:
                 exchange.all(exchange.downgrade)
