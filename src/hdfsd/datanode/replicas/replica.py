@@ -168,10 +168,12 @@ def refuse_temporary(existing: Replica, wanted: Block, *, transfer: bool) -> Non
 
     A copy replaces every outdated replica. Hadoop waits until the NameNode has it deleted, which
     may take until the next full report. In a `transfer`, a client takes this DataNode back into its
-    pipeline, so the copy is also accepted beside the replica that the client had left here.
+    pipeline, so the copy is also accepted beside the replica that the client had left here, and
+    instead of another copy that is still arriving. The writer may have no other DataNode (P16).
     """
     is_outdated = max(existing.gen_stamp + 1, existing.recovery_id) <= wanted.gen_stamp
-    if not (is_outdated or (transfer and is_left_behind(existing, wanted))):
+    is_rival = existing.state is ReplicaState.TEMPORARY and existing.gen_stamp == wanted.gen_stamp
+    if not (is_outdated or (transfer and (is_rival or is_left_behind(existing, wanted)))):
         raise ReplicaAlreadyExists(
             f"Block {wanted} already exists in state {existing.state.name} "
             "and thus cannot be created."
@@ -181,8 +183,8 @@ def refuse_temporary(existing: Replica, wanted: Block, *, transfer: bool) -> Non
 def is_left_behind(existing: Replica, copy: Block) -> bool:
     """Returns whether a replica is still valid, although its DataNode has dropped out of the
     pipeline. It may be one of only two, so it stays until the copy is complete (P21)."""
-    is_unfinished = existing.state in (ReplicaState.RBW, ReplicaState.RWR)
-    return (is_unfinished and existing.gen_stamp == copy.gen_stamp) or outranks(existing, copy)
+    is_stored = existing.state in (ReplicaState.FINALIZED, ReplicaState.RBW, ReplicaState.RWR)
+    return is_stored and existing.gen_stamp >= copy.gen_stamp
 
 
 def outranks(existing: Replica, copy: Block) -> bool:
@@ -193,6 +195,15 @@ def outranks(existing: Replica, copy: Block) -> bool:
     if existing.state is ReplicaState.FINALIZED:
         return existing.gen_stamp >= copy.gen_stamp
     return existing.state is ReplicaState.RBW and existing.gen_stamp > copy.gen_stamp
+
+
+def is_abandoned(stamp: GenStamp, block: Block, new_stamp: GenStamp) -> bool:
+    """Returns whether a request to set up a pipeline proves that no byte was written with `stamp`.
+
+    A writer sends data with a stamp only after it has made it the stamp of its `block`. A copy
+    proves nothing of the kind, because its source may have been paused for any time (P11).
+    """
+    return block.gen_stamp < stamp < new_stamp
 
 
 def preference(replica: Replica) -> tuple[int, bool, int, int]:

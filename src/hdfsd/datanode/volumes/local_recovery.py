@@ -77,6 +77,7 @@ class LocalRecovery:
                     if is_idle := self._open.get(block.block_id) is None:
                         self._replicas.set(recovering)
                 if is_idle:
+                    self._open.drop_waiting(block.block_id)
                     return self._verify(replica, recovering, block)
             self._open.stop_writer(block.block_id)
 

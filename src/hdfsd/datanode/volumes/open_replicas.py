@@ -33,6 +33,7 @@ from hdfsd.datanode.replicas.replica import (
     check_recover_append,
     check_recover_close,
     check_recover_rbw,
+    is_abandoned,
     is_left_behind,
     outranks,
     refuse_create,
@@ -147,6 +148,9 @@ class OpenReplicas:
         say so only in its last packet. If the previous one was synced, writeback starts early for
         the next, which shortens its sync; other clients are spared that disk load."""
         self._open: dict[BlockId, OpenReplica] = {}
+        self._waiting: dict[BlockId, tuple[Replica, Replica]] = {}
+        """The complete copies that wait for their writer, each with the replica that it may then
+        replace. That replica has a newer stamp, but no pipeline can continue it."""
         self._is_restarting = False
         self._finished: deque[BlockId] = deque(maxlen=FINISHED_MAX)
         """The latest replicas that this process has finalized. No power failure has hit them."""
@@ -298,6 +302,7 @@ class OpenReplicas:
                     raise IOFault(f"another writer has opened {existing.describe()}")
                 if not is_left_behind(existing, block):
                     removed, existing = self._replicas.remove(existing), None
+            removed += self._remove_waiting(block.block_id)
             with self._replicas.at_disk(block.block_id, volume):
                 delete_files(removed)
                 self._use(volume, writer)
@@ -318,7 +323,7 @@ class OpenReplicas:
         self, block: Block, new_stamp: GenStamp, expected: int, writer: Writer
     ) -> OpenReplica:
         """Opens a replica for an append whose first attempt failed."""
-        self.stop_writer(block.block_id, new_stamp)
+        self._take_over(block, new_stamp)
         with self._lock:
             old = self._replicas.require(block)
             new = check_recover_append(old, block, new_stamp, expected)
@@ -329,7 +334,7 @@ class OpenReplicas:
         self, block: Block, new_stamp: GenStamp, writer: Writer, *, bytes_min: int, bytes_max: int
     ) -> OpenReplica:
         """Takes over a replica for a rebuilt pipeline, truncated to its acknowledged bytes."""
-        self.stop_writer(block.block_id, new_stamp)
+        self._take_over(block, new_stamp)
         with self._lock:
             old = self._replicas.require(block)
             new = check_recover_rbw(old, block, new_stamp, bytes_min=bytes_min, bytes_max=bytes_max)
@@ -338,7 +343,7 @@ class OpenReplicas:
 
     def recover_close(self, block: Block, new_stamp: GenStamp, expected: int) -> Replica:
         """Finalizes a replica with a new stamp after the last acknowledgement was lost."""
-        self.stop_writer(block.block_id, new_stamp)
+        self._take_over(block, new_stamp)
         with self._lock:
             old = self._replicas.require(block)
             new = check_recover_close(old, block, new_stamp, expected)
@@ -349,6 +354,42 @@ class OpenReplicas:
             self._move(old, new, sync=True)
         self._notify(new, BlockStatus.RECEIVED)
         return new
+
+    def _take_over(self, block: Block, new_stamp: GenStamp) -> None:
+        """Stops a replica's writer for a rebuilt pipeline, and installs the copy that waits for it.
+        The copy gets the replica's stamp, so it overwrites the files like a copy of that stamp."""
+        self.stop_writer(block.block_id, new_stamp)
+        with self._lock:
+            current = self._replicas.get(block.block_id)
+            if block.block_id not in self._waiting:
+                return
+            copy, old = self._waiting[block.block_id]
+            fits = current is old and copy.gen_stamp == block.gen_stamp
+            if not (fits and is_abandoned(old.gen_stamp, block, new_stamp)):
+                return
+            self._check_running()
+            new = replace(
+                copy.completed(ReplicaEvent.CONVERT, copy.on_disk), gen_stamp=old.gen_stamp
+            )
+            self._move(copy, new, sync=True, data_first=new.on_disk > old.on_disk)
+            del self._waiting[block.block_id]
+            removed = self._replicas.remove_copy(old)
+        delete_files(removed)
+
+    def drop_waiting(self, block_id: BlockId) -> None:
+        """Deletes the waiting copy of a block whose replica is recovered or deleted, if any."""
+        with self._lock:
+            self._replicas.settle(block_id)
+            waiting = self._waiting.get(block_id)
+            if waiting is None or self._replicas.volume_of(waiting[0]).calls.hung_s():
+                return
+            removed = self._remove_waiting(block_id)
+        delete_files(removed)
+
+    def _remove_waiting(self, block_id: BlockId) -> list[str]:
+        """Returns the files of a waiting copy for `delete_files`. The caller holds the lock."""
+        waiting = self._waiting.pop(block_id, None)
+        return [] if waiting is None else self._replicas.remove_copy(waiting[0])
 
     def _check_running(self) -> None:
         if self._is_restarting:
@@ -485,7 +526,7 @@ class OpenReplicas:
 
     def finalize(self, opened: OpenReplica, delete_hint: str = "") -> Replica:
         """Finalizes a complete replica and notifies the listener."""
-        if kept := _outranking(opened):
+        if kept := self._keep_beside(opened):
             return kept
         self._expects_sync = opened.files.was_synced or self._sync_on_close
         new = self._end(opened, ReplicaEvent.FINALIZE, sync=self.syncs_at_end(opened))
@@ -510,7 +551,24 @@ class OpenReplicas:
     def convert_to_rbw(self, opened: OpenReplica) -> Replica:
         """Turns a complete copy into a replica being written (RBW), so that a client whose pipeline
         lost a node can continue to write it."""
-        return _outranking(opened) or self._end(opened, ReplicaEvent.CONVERT, sync=True)
+        return self._keep_beside(opened) or self._end(opened, ReplicaEvent.CONVERT, sync=True)
+
+    def _keep_beside(self, copy: OpenReplica) -> Replica | None:
+        """Returns the replica that a complete copy does not replace now, if there is one. The copy
+        then waits for its writer, or `close` deletes it because it is needless."""
+        beside = copy.beside
+        if beside is None or outranks(beside, copy.replica.block):
+            return beside
+        if beside.gen_stamp == copy.replica.gen_stamp:
+            return None
+        copy.files.sync()
+        self.unfollow(copy)
+        with self._lock:
+            self._replicas.require_unchanged(beside)
+            self._check_owner(copy)
+            self._release(copy)
+            self._waiting[beside.block_id] = copy.replica, beside
+        return beside
 
     def _end(self, opened: OpenReplica, event: ReplicaEvent, *, sync: bool) -> Replica:
         if sync and (opened.lengths or not opened.files.is_durable):
@@ -594,12 +652,6 @@ class OpenReplicas:
 
     def _notify(self, replica: Replica, status: BlockStatus, delete_hint: str = "") -> None:
         self._listener.replica_changed(BlockChange.of(replica, status, delete_hint))
-
-
-def _outranking(copy: OpenReplica) -> Replica | None:
-    """Returns the replica that makes a complete copy needless; `close` then deletes the copy."""
-    beside = copy.beside
-    return beside if beside is not None and outranks(beside, copy.replica.block) else None
 
 
 def _truncate(files: ReplicaFiles, old: Replica, new: Replica) -> bytes:

@@ -497,6 +497,7 @@ class Store:
                     removed += self._replicas.remove_copy(copy)
             self._notify(current, BlockStatus.DELETED)
         delete_files(removed)
+        self.open_replicas.drop_waiting(block.block_id)
 
     async def evict_writers(self, *, for_restart: bool = False) -> None:
         await asyncio.to_thread(self._evict_writers, for_restart)

@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import itertools
 from dataclasses import fields, replace
+from itertools import product
 from typing import Any
 
 import pytest
@@ -19,6 +20,7 @@ from hdfsd.datanode.replicas.replica import (
     check_recover_rbw,
     check_start_recovery,
     check_update,
+    is_left_behind,
     preference,
     refuse_create,
     refuse_temporary,
@@ -80,15 +82,23 @@ def test_a_copy_replaces_an_outdated_replica() -> None:
 
 def test_only_a_transfer_is_accepted_beside_a_replica_that_a_writer_has_left() -> None:
     for state in (S.RBW, S.RWR, S.FINALIZED):
-        refuse_temporary(replica(state), BLOCK, transfer=True)
-    for state, transfer in (
-        (S.TEMPORARY, True),
-        (S.FINALIZED, False),
-        (S.RBW, False),
-        (S.RWR, False),
+        for stamp, corrupt in product((BLOCK.gen_stamp, NEW), ("", "a wrong checksum")):
+            left = replace(replica(state), gen_stamp=stamp, corrupt=corrupt)
+            refuse_temporary(left, BLOCK, transfer=True)
+            assert is_left_behind(left, BLOCK)
+            with pytest.raises(ReplicaAlreadyExists):
+                refuse_temporary(left, BLOCK, transfer=False)
+
+
+def test_a_transfer_ends_another_copy_but_no_newer_one_and_no_recovery() -> None:
+    refuse_temporary(replica(S.TEMPORARY), BLOCK, transfer=True)
+    for existing, transfer in (
+        (replica(S.TEMPORARY), False),
+        (replace(replica(S.TEMPORARY), gen_stamp=NEW), True),
+        (check_start_recovery(replica(), BLOCK, NEW), True),
     ):
         with pytest.raises(ReplicaAlreadyExists):
-            refuse_temporary(replica(state), BLOCK, transfer=transfer)
+            refuse_temporary(existing, BLOCK, transfer=transfer)
 
 
 def test_the_better_of_two_replicas() -> None:

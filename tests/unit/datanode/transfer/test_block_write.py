@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 from contextlib import closing
 from dataclasses import replace
@@ -81,6 +82,83 @@ def test_a_crash_after_any_rename_keeps_the_acknowledged_bytes(
     monkeypatch.setattr(os, "rename", rename_and_load)
     transfer(lab, node, block, DATA[:copied], Stage.TRANSFER_RBW)
     assert min(kept) == min(700, copied)
+
+
+def with_newer_rwr(lab: Any, data: bytes) -> Any:
+    """Returns a node that has restarted after it gave its replica the next stamp."""
+    node, block = lab.start(), lab.block()
+    leave_behind(lab, node, replace(block, gen_stamp=block.gen_stamp + 1), data)
+    return lab.restart(node)
+
+
+def files_of(node: Any) -> list[str]:
+    return sorted(f"{path.parent.name}/{path.name}" for path in node.root.rglob("blk_*"))
+
+
+def set_up(lab: Any, node: Any, block: Block, stage: Stage, new_stamp: int) -> int:
+    lengths = {"bytes_min": 700, "bytes_max": 700}
+    writing = lab.Writing([node], block, stage=stage, new_stamp=new_stamp, **lengths)
+    writing.stream.close()
+    wait_for("the writer's end", lambda: not node.store.open_replicas.writers())
+    return int(writing.reply.status)
+
+
+@pytest.mark.parametrize("left", [100, 700, 1000])
+@pytest.mark.parametrize(
+    ("copied", "stage"),
+    [
+        (Stage.TRANSFER_RBW, Stage.PIPELINE_SETUP_STREAMING_RECOVERY),
+        (Stage.TRANSFER_FINALIZED, Stage.PIPELINE_SETUP_APPEND_RECOVERY),
+        (Stage.TRANSFER_FINALIZED, Stage.PIPELINE_CLOSE_RECOVERY),
+    ],
+)
+def test_a_writer_takes_back_a_node_that_restarted_in_a_failed_set_up(
+    lab: Any, left: int, copied: Stage, stage: Stage
+) -> None:
+    node, block = with_newer_rwr(lab, DATA[:left]), lab.block()
+    for _ in range(2):
+        transfer(lab, node, block, DATA[:700], copied)
+    assert set_up(lab, node, block, stage, block.gen_stamp + 2) == Status.SUCCESS
+    assert node.store.find(block.block_id).gen_stamp == block.gen_stamp + 2
+    assert lab.read(node, block, 0, 700).data == DATA[:700]
+    assert len(files_of(node)) == 2
+
+
+@pytest.mark.parametrize("ending", ["recovery", "deletion"])
+def test_a_delayed_copy_leaves_a_newer_rwr_alone(lab: Any, ending: str) -> None:
+    """The newer stamp is the block's, so the replica may be the last one with the later bytes."""
+    node, block = with_newer_rwr(lab, DATA), lab.block()
+    before, files = node.store.find(block.block_id), files_of(node)
+    transfer(lab, node, block, DATA[:700], Stage.TRANSFER_RBW)
+    stage, stamp = Stage.PIPELINE_SETUP_STREAMING_RECOVERY, before.gen_stamp
+    assert set_up(lab, node, block, stage, stamp) == Status.ERROR
+    assert set_up(lab, node, before.block, stage, stamp + 1) == Status.ERROR
+    assert node.store.find(block.block_id) == before
+    if ending == "recovery":
+        found = asyncio.run(node.store.start_recovery(before.block, stamp + 1))
+        assert (found.on_disk, files_of(node)) == (len(DATA), files)
+    else:
+        asyncio.run(node.store.invalidate([before.block]))
+        assert files_of(node) == []
+
+
+@pytest.mark.parametrize("newer", [0, 1])
+def test_a_writer_takes_back_a_node_whose_replica_is_corrupt(lab: Any, newer: int) -> None:
+    node, block = lab.start(), lab.block()
+    lab.write([node], replace(block, gen_stamp=block.gen_stamp + newer), bytes(700))
+    assert node.store.corrupt_replicas.mark(node.store.find(block.block_id), "it is zeros")
+    transfer(lab, node, block, DATA[:700], Stage.TRANSFER_FINALIZED)
+    stage = Stage.PIPELINE_SETUP_APPEND_RECOVERY
+    assert set_up(lab, node, block, stage, block.gen_stamp + 2) == Status.SUCCESS
+    assert (lab.read(node, block, 0, 700).data, len(files_of(node))) == (DATA[:700], 2)
+
+
+def test_a_transfer_replaces_a_copy_that_has_stalled(lab: Any) -> None:
+    node, block = lab.start(), lab.block()
+    with closing(lab.Writing([node], block, stage=Stage.TRANSFER_RBW).stream):
+        wait_for("the first copy", node.store.open_replicas.writers)
+        transfer(lab, node, block, DATA, Stage.TRANSFER_RBW)
+    assert lab.read(node, block, 0, len(DATA)).data == DATA
 
 
 def test_a_repeated_creation_gives_all_replicas_its_new_stamp(lab: Any) -> None:
