@@ -24,6 +24,11 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} cannot take over: it has read edits of a feature that hdfsd lacks."}
+      - alert: HdfsdPlainRules
+        expr: hdfsd_namenode_plain_rules == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} runs without its fast paths, usually after a crash. `hdfsd doctor` says why."}
       - alert: HdfsdJournalNodesOneFromOutage
         expr: >
           sum by (cluster) (up{job="hdfsd-journalnode"})

@@ -3,6 +3,7 @@
 
 mod batch;
 mod column;
+mod crash_marks;
 mod datanode;
 mod frames;
 mod helpers;
@@ -34,6 +35,7 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add("VERSION", option_env!("HDFSD_VERSION").unwrap_or(""))?;
     module.add_class::<namenode::retry_cache::RetryCache>()?;
     module.add_class::<names::Names>()?;
+    module.add_function(wrap_pyfunction!(crash_marks::mark_crashes, module)?)?;
     module.add_function(wrap_pyfunction!(image::join_parts, module)?)?;
     module.add_class::<rpc::sending::Replies>()?;
     module.add_class::<rpc::sockets::Sockets>()?;

@@ -77,6 +77,7 @@ class CheckpointNode:
             clock=ports.clock,
             disk=ports.disk,
             http=ports.http_client,
+            sizes=self.settings.own.sizes,
         )
         self.checkpointer = Checkpointer(
             clock=ports.clock,

@@ -438,6 +438,22 @@ def ensure(invariant: str, holds: bool, *details: object) -> None:
         raise InvariantBroken(f"{invariant}: {'; '.join(map(str, details))}")
 
 
+def bug_in(error: BaseException | None) -> BaseException | None:
+    """Returns the error that shows a bug, or None if `error` has an outside cause, such as a lost
+    quorum, a wrong setting, a failed disk or a lack of memory."""
+    if isinstance(error, BaseExceptionGroup):
+        return next(filter(None, map(bug_in, error.exceptions)), None)
+    if error is None or isinstance(error.__cause__, MemoryError):
+        return None
+    is_expected = isinstance(error, HdfsdError | OSError | MemoryError)
+    if isinstance(error, InvariantBroken) or (isinstance(error, Exception) and not is_expected):
+        return error
+    if type(error) in (HdfsdError, ServiceFailed) and error.__cause__ is not None:
+        return bug_in(error.__cause__)  # A failed transition wraps any error in these.
+    # The clean-up after a bug may have failed too.
+    return None if error.__suppress_context__ else bug_in(error.__context__)
+
+
 def _names_a_file(error: BaseException) -> bool:
     return isinstance(error, OSError) and error.filename is not None
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-__all__ = ["AVAILABLE", "WHY_MISSING", "describe", "extension"]
+__all__ = ["AVAILABLE", "WHY_MISSING", "describe", "extension", "turn_off"]
 
 WHY_MISSING = ""
 try:
@@ -13,6 +13,12 @@ except ImportError as error:
     WHY_MISSING = str(error)
 
 AVAILABLE = not WHY_MISSING
+
+
+def turn_off() -> None:
+    """Leaves everything to Python from now on. Call this before the process starts its work."""
+    global AVAILABLE, WHY_MISSING
+    AVAILABLE, WHY_MISSING = False, WHY_MISSING or "the plain rules are in use"
 
 
 def describe() -> str:

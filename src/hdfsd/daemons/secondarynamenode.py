@@ -9,6 +9,7 @@ import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from hdfsd.base import native
 from hdfsd.base.command_parser import Messages, parse_line
 from hdfsd.base.errors import ConnectFailed, UsageError
 from hdfsd.config.checks.review import Daemon
@@ -134,6 +135,8 @@ def main(arguments: Sequence[str]) -> int:
     settings = SecondarySettings.from_configuration(conf, is_local_host)
     if options.erase or not options.count:
         require_service_user(conf, (*settings.image_dirs, *settings.edits_dirs))
+    if settings.plain_rules:
+        native.turn_off()
     return_large_blocks(COLUMN_BYTES)
     login = daemon_login(conf, Role.SECONDARY, settings.http.host)
     if options.count or options.checkpoint:

@@ -6,6 +6,7 @@ import json
 from collections.abc import Iterator
 
 from hdfsd.config.proxy_providers import Search
+from hdfsd.config.settings.namespace import PLAIN_RULES_KEY
 from hdfsd.doctor.description import Cluster, Contact, NameNode, Reply, number
 from hdfsd.doctor.findings import Finding, advice, critical, warning
 from hdfsd.failover.policy import ServiceState
@@ -116,6 +117,29 @@ def standby_unfit(cluster: Cluster) -> Iterator[Finding]:
                 f"this standby can never take over: {reason}",
                 "keep the other NameNode active. Copy the data out of that feature there, save an"
                 " image, and run `hdfsd namenode -bootstrapStandby` on this one",
+            )
+
+
+def namenode_crashed(cluster: Cluster) -> Iterator[Finding]:
+    for node in cluster.namenodes():
+        bean = node.own_bean("PlainRules")
+        if cause := bean.get("LastCrash"):
+            first = "wait until it has saved an image, and then " if bean.get("AwaitsImage") else ""
+            yield warning(
+                node.at,
+                f"it has crashed ({cause}), and now runs with the plain rules, which are slower",
+                f"report the crash with its log. For the fast paths, {first}restart it",
+            )
+
+
+def plain_rules_set(cluster: Cluster) -> Iterator[Finding]:
+    for node in cluster.namenodes():
+        if node.own_bean("PlainRules").get("Configured"):
+            yield advice(
+                node.at,
+                f"{PLAIN_RULES_KEY} is set, so it is slower and needs more memory",
+                "once it has saved an image after the edits that it failed on, unset the key and"
+                " restart it",
             )
 
 
@@ -302,11 +326,13 @@ RULES = (
     standby_unfit,
     namenode_unreachable,
     name_directory_failed,
+    namenode_crashed,
     namenode_pages_unreachable,
     standby_not_ready,
     standby_lagging,
     event_loop_blocked,
     observer_missing,
+    plain_rules_set,
     upgrade_not_finalized,
     rolling_upgrade_open,
 )

@@ -12,6 +12,7 @@ from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import TxId
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import uses_kerberos
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.daemons.kms_configuration import kms_configuration, store_password
 from hdfsd.io.site import KMS_FILE
 from hdfsd.kms.settings import KmsSettings
@@ -35,7 +36,7 @@ class Request:
     image_txid: TxId | None = None
 
 
-def create(conf: Configuration, request: Request) -> Verdict:
+def create(conf: Configuration, request: Request, sizes: Sizes = ORDINARY) -> Verdict:
     """Creates the backup. It gets its name only after it has been read back and has loaded. Raises
     HdfsdError or OSError."""
     if os.path.lexists(request.path):
@@ -70,7 +71,7 @@ def create(conf: Configuration, request: Request) -> Verdict:
             writer.add(key_store := f"{KEYS}/{store.name}", store.read_bytes())
         writer.finish(Manifest(tuple(namespaces), writer.digests, key_store, tuple(notes)))
         password = None if kms is None else store_password(kms)
-        return verify(Backup(partial, request.passphrase), password)
+        return verify(Backup(partial, request.passphrase), password, sizes)
 
 
 def _without_secret_files(

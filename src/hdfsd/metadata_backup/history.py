@@ -11,6 +11,7 @@ from datetime import UTC, datetime
 from hdfsd.base.errors import CorruptData, HdfsdError, InvariantBroken, IOFault
 from hdfsd.base.ids import TxId
 from hdfsd.config.settings.namespace import Limits
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog import codec, ops, segment
 from hdfsd.image.load import load
 from hdfsd.image.repairs import reported
@@ -71,11 +72,11 @@ def transactions(saved: SavedNamespace, read: Read) -> Iterator[tuple[ops.EditOp
             raise CorruptData(name, None, f"it ends with transaction {txid}, not {last}")
 
 
-def prove(saved: SavedNamespace, read: Read, last_txid: TxId) -> Proof:
+def prove(saved: SavedNamespace, read: Read, last_txid: TxId, sizes: Sizes = ORDINARY) -> Proof:
     """Builds the namespace up to `last_txid` with the NameNode's code. Raises CorruptData or
     NotBuilt."""
     # Striping cells may have any size: a limit below the NameNode's would disable policies.
-    namespace = Namespace(Limits(ec_cell_bytes_max=1 << 32), Permission("", "", 0), 0)
+    namespace = Namespace(Limits(ec_cell_bytes_max=1 << 32, sizes=sizes), Permission("", "", 0), 0)
     repairs: list[str] = []
     with reported(saved.image_file, repairs.append) as repaired:
         header = load(read(saved.image_file), namespace, saved.image_file, repaired)
@@ -131,7 +132,9 @@ def stop_before_txid(saved: SavedNamespace, txid: int) -> TxId:
     return TxId(txid - 1)
 
 
-def stop_before_time(saved: SavedNamespace, read: Read, time_ms: int) -> TxId:
+def stop_before_time(
+    saved: SavedNamespace, read: Read, time_ms: int, sizes: Sizes = ORDINARY
+) -> TxId:
     """Returns the last transaction that is known to be older than a time. An edit without a time is
     kept only if a later edit is dated before `time_ms`. Raises HdfsdError if the image is too
     new."""
@@ -146,7 +149,7 @@ def stop_before_time(saved: SavedNamespace, read: Read, time_ms: int) -> TxId:
             return saved.last_txid
     if known is not None:
         return known
-    if (modified_ms := prove(saved, read, saved.image_txid).modified_ms) >= time_ms:
+    if (modified_ms := prove(saved, read, saved.image_txid, sizes).modified_ms) >= time_ms:
         raise HdfsdError(
             f"the image of {saved.label} already contains a change of {time_text(modified_ms)}:"
             " use an older backup"

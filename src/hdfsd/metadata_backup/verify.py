@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from hdfsd.base.errors import CorruptData, IllegalArgument, IOFault
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.site_encoding import plain_text
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.daemons.kms_configuration import PASSWORD_VARIABLE
 from hdfsd.io.security.credentials import NO_PASSWORD
 from hdfsd.io.site import KMS_FILE
@@ -31,14 +32,16 @@ class Verdict:
     warnings: list[str]
 
 
-def verify(backup: Backup, store_password: str | None = None) -> Verdict:
+def verify(backup: Backup, store_password: str | None = None, sizes: Sizes = ORDINARY) -> Verdict:
     """Checks a backup. Without `store_password`, the key store's password comes from the
     environment or from the backup. Raises HdfsdError or OSError."""
     manifest = backup.manifest
     for name in manifest.digests:
         if not name.startswith("namespaces/"):  # The proofs read those files.
             backup.read(name)
-    proofs = [(one, history.prove(one, backup.read, one.last_txid)) for one in manifest.namespaces]
+    proofs = [
+        (one, history.prove(one, backup.read, one.last_txid, sizes)) for one in manifest.namespaces
+    ]
     warnings = list(manifest.notes)
     warnings += [
         f"{saved.label} is in a rolling upgrade, which can't be rolled back after a restore"

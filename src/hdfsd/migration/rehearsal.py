@@ -11,6 +11,7 @@ import time
 from contextlib import aclosing
 from pathlib import Path
 
+from hdfsd.base import native
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import NamespaceInfo, StorageInfo, TxId
 from hdfsd.blocks.manager import BlockManager
@@ -48,6 +49,8 @@ class RehearsedStart:
         """Loads `data`, the mapped image. Raises MemoryError or OSError if this machine prevents
         the rehearsal."""
         result, state = self._result, None
+        if self._settings.plain_rules:
+            native.turn_off()
         return_large_blocks(COLUMN_BYTES)
         before, began_s, began_cpu_s = own_bytes(), time.monotonic(), time.process_time()
         try:

@@ -12,6 +12,7 @@ from hdfsd.base.errors import StorageError, one_error
 from hdfsd.base.ids import Address, NamespaceInfo
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.kms.client import key_provider
+from hdfsd.namenode.background.crash_recovery import CrashRecovery
 from hdfsd.namenode.background.file_keys import KeySource, MakeProvider
 from hdfsd.namenode.background.loader import load_in_steps, load_with_settings, replay_local
 from hdfsd.namenode.background.monitors import Monitors
@@ -152,8 +153,8 @@ class NameNodeServer:
             disk=ports.disk,
             image_dirs=settings.name_dirs,
             edits_dirs=settings.edits_dirs,
-            check=checker(ports.disk, snapshots),
-            check_received=checker(ports.disk, snapshots, is_own=False),
+            check=checker(ports.disk, snapshots, sizes=settings.sizes),
+            check_received=checker(ports.disk, snapshots, is_own=False, sizes=settings.sizes),
             mode=settings.directory_mode,
         )
         self._copies = PeerCopies(
@@ -172,6 +173,7 @@ class NameNodeServer:
         self._tokens: DelegationTokens | None = None
         self._http: Listener | None = None
         self._lifecycle: Lifecycle | None = None
+        self._crash_recovery: CrashRecovery | None = None
 
     async def startup(self, *, rolling_upgrade_started: bool = False) -> None:
         """Loads the namespace, becomes standby (or active without HA) and opens the addresses.
@@ -240,6 +242,15 @@ class NameNodeServer:
             subordinates=subordinates,
             ha_peers=self._ha_peers,
             on_step_down=self._end_term,
+        )
+        self._crash_recovery = CrashRecovery(
+            settings=settings,
+            ports=ports,
+            state=state,
+            storage=storage,
+            lifecycle=lifecycle,
+            monitors=monitors,
+            ha_peers=self._ha_peers,
         )
         self._principals = principals = find_callers(
             settings, self._groups, ports.clock, self._user, self._policy
@@ -423,6 +434,7 @@ class NameNodeServer:
         server."""
         assert self._lifecycle is not None
         assert self._tokens is not None
+        assert self._crash_recovery is not None
         assert self.state is not None
         repair = StorageRepair(
             state=self.state,
@@ -437,6 +449,7 @@ class NameNodeServer:
             async with asyncio.TaskGroup() as group:
                 group.create_task(self._lifecycle.run())
                 group.create_task(self._tokens.run())
+                group.create_task(self._crash_recovery.run())
                 group.create_task(scan.keep_scanning())
                 group.create_task(scan.keep_repairing())
                 for server in self._servers:
@@ -471,6 +484,10 @@ class NameNodeServer:
         with suppress(TimeoutError):
             async with asyncio.timeout(UNLOCK_S):
                 await self._storage.unlock_in_threads()
+
+    def awaits_image(self) -> bool:
+        """Returns whether the next start would use the plain rules because of the last crash."""
+        return self._crash_recovery is not None and self._crash_recovery.awaits_image
 
     @property
     def lifecycle(self) -> Lifecycle:

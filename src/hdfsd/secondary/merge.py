@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import NamespaceInfo, TxId
 from hdfsd.config.settings.namespace import Limits
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog.frames import FrameScanner
 from hdfsd.editlog.ops import EditOp
 from hdfsd.image.load import load
@@ -42,6 +43,7 @@ def merged(
     segments: Sequence[SegmentToMerge],
     codec: str,
     warn: Callable[[str], None] = lambda _: None,
+    sizes: Sizes = ORDINARY,
 ) -> Iterator[bytes]:
     """Yields the chunks of the new image, which ends with the last segment. While nothing is ready,
     it yields empty chunks to show progress. `warn` receives the repairs of the old image.
@@ -49,7 +51,7 @@ def merged(
     Raises CorruptData, NotBuilt or InvariantBroken if the files can't be merged.
     """
     # The NameNode's limit is unknown here, and a lower one would disable its policies.
-    namespace = Namespace(Limits(ec_cell_bytes_max=1 << 32), Permission("", "", 0), 0)
+    namespace = Namespace(Limits(ec_cell_bytes_max=1 << 32, sizes=sizes), Permission("", "", 0), 0)
     with reported(image_path, warn) as repaired:
         header = load(read_image(), namespace, image_path, repaired)
     if header.namespace_id != info.storage.namespace_id:

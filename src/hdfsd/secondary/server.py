@@ -12,6 +12,7 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import HdfsdError, InvariantBroken, LinkError, RemoteFault
 from hdfsd.base.ids import TxId
+from hdfsd.config.settings.namespace import sizes_for
 from hdfsd.config.settings.secondary import SecondarySettings
 from hdfsd.ports.forked_writer import SnapshotWriter
 from hdfsd.ports.http import Handler
@@ -87,6 +88,7 @@ class SecondaryNameNode:
             disk=ports.disk,
             http=ports.http_client,
             report=self._report,
+            sizes=sizes_for(plain_rules=settings.plain_rules),
         )
         self._plan = Checkpoints(settings.checkpoint, (), now_ms=0)
         self._http: Listener | None = None

@@ -31,6 +31,7 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import StorageInfo, TxId
 from hdfsd.config.settings.namenode import CheckpointSettings
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog import files
 from hdfsd.namenode.storage.name_directories import Retention, StoredImage
 from hdfsd.ports.clock import Clock
@@ -95,7 +96,9 @@ class CheckpointWorkflow:
         disk: Disk,
         http: HttpClient,
         report: Report = lambda step, done, total: None,
+        sizes: Sizes = ORDINARY,
     ) -> None:
+        self._sizes = sizes
         self._primary = primary
         self._storage = storage
         self._snapshots = snapshots
@@ -204,6 +207,7 @@ class CheckpointWorkflow:
                         sources,
                         self._settings.codec,
                         log.warning,
+                        self._sizes,
                     ),
                     self._snapshots,
                     before_publishing=_nothing,

@@ -19,8 +19,8 @@ from hdfsd.fs.filesystems import FileSystems
 from hdfsd.io.site import configuration_of
 from hdfsd.minicluster.processes import is_listening
 from hdfsd.wire.messages import client_namenode
-from tests.conftest import ROOT
 from tests.support.real.mini_cluster import PATIENT, MiniCluster, clusters
+from tests.support.real.releases import release_environment
 from tests.support.waiting import wait_for
 from tests.system.witnesses import Watch, ask_active
 
@@ -34,21 +34,10 @@ PACKETS = 8
 JOURNALNODES = ("jn1", "jn2", "jn3")
 
 
-def git(*words: str) -> subprocess.CompletedProcess[bytes]:
-    return subprocess.run(["git", "-C", str(ROOT), *words], capture_output=True, check=False)
-
-
 @pytest.fixture
 def old_release(commit: str, tmp_path_factory: pytest.TempPathFactory) -> Mapping[str, str]:
     """The environment in which `hdfsd` is that of a commit."""
-    archive = git("archive", commit)
-    if archive.returncode:
-        reason = archive.stderr.decode().strip()
-        pytest.skip(f"no commit {commit} here ({reason}); try git fetch --unshallow")
-    source = tmp_path_factory.mktemp("release")
-    subprocess.run(["tar", "-x", "-C", str(source)], input=archive.stdout, check=True)
-    subprocess.run([sys.executable, "hatch_build.py"], cwd=source, check=True)
-    return {"PYTHONPATH": str(source / "src")}
+    return release_environment(commit, tmp_path_factory.mktemp("release"))
 
 
 @pytest.fixture

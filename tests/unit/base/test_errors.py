@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from hdfsd.base import errors
 from hdfsd.base.errors import (
     CorruptData,
     DeadlineExceeded,
@@ -62,3 +63,35 @@ def test_the_one_error_to_tell_of_a_group() -> None:
     assert cause_of(ExceptionGroup("g", [gone])) is gone
     group = ExceptionGroup("g", [broken, ExceptionGroup("h", [bug])])
     assert cause_of(group) is group
+
+
+def chained(error: Exception, cause: BaseException, *, is_direct: bool = True) -> Exception:
+    if is_direct:
+        error.__cause__ = cause
+    else:
+        error.__context__ = cause
+    return error
+
+
+def test_bugs_are_told_from_outside_causes() -> None:
+    bug, broken, lost = KeyError(7), errors.InvariantBroken("P4"), errors.QuorumLost("write", {})
+    assert errors.bug_in(broken) is broken
+    for error in (
+        bug,
+        ExceptionGroup("tasks", [lost, ExceptionGroup("more", [bug])]),
+        chained(errors.HdfsdError("standby → active failed"), bug),
+        chained(errors.ServiceFailed("initializing → active failed"), bug),
+        chained(OSError("the shutdown failed"), bug, is_direct=False),
+    ):
+        assert errors.bug_in(error) is bug
+    for expected in (
+        lost,
+        OSError("disk"),
+        TimeoutError(),
+        MemoryError(),
+        KeyboardInterrupt(),
+        chained(errors.ConfigError("a key"), ValueError()),
+        chained(errors.HdfsdError("standby → active failed"), lost),
+        chained(errors.InvariantBroken("P4: failed half-way"), MemoryError()),
+    ):
+        assert errors.bug_in(expected) is None

@@ -31,6 +31,7 @@ METRICS: Mapping[str, str] = {
     "`hdfsd_mirror_lag_seconds`": OF_A_MIRROR,
     "`hdfsd_namenode_safe_mode`": "safe-mode",
     "`hdfsd_namenode_unfit`": "standby-unfit",
+    "`hdfsd_namenode_plain_rules`": "namenode-crashed plain-rules-set",
     '`hdfsd_namenode_blocks{state="missing"}`': "blocks-missing",
     '`hdfsd_namenode_blocks{state="misplaced"}`': "blocks-misplaced",
     "`hdfsd_namenode_unresolved_hosts`": "topology-script-fails",

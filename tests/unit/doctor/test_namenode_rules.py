@@ -53,6 +53,14 @@ CASES: Mapping[str, Case] = {
         namenode_says(HEALTHY, "Failover", 1, Unfit="/zone is encrypted"),
         "/zone is encrypted",
     ),
+    "namenode-crashed": (
+        namenode_says(HEALTHY, "PlainRules", 1, LastCrash="KeyError: 7", AwaitsImage=True),
+        "it has crashed (KeyError: 7)",
+    ),
+    "plain-rules-set": (
+        namenode_says(HEALTHY, "PlainRules", Configured=True),
+        "hdfsd.namenode.plain-rules is set",
+    ),
     "namenode-unreachable": (dead(HEALTHY, 1), "nn2 (node2:8020): the NameNode does not accept"),
     "name-directory-failed": (
         namenode_says(

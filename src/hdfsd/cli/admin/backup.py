@@ -9,15 +9,18 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
+from hdfsd.base import native
 from hdfsd.base.command_parser import ARGUMENT, Messages, not_empty, parse_line
 from hdfsd.base.command_syntax import HELP
 from hdfsd.base.errors import ConfigError, UsageError
 from hdfsd.base.ids import TxId
 from hdfsd.cli.inspect.command_lines import BACKUP, RESTORED_ROLES
-from hdfsd.config.configuration import Configuration
+from hdfsd.config.configuration import Configuration, SetProperty
 from hdfsd.config.nameservices import nameservice_ids
+from hdfsd.config.settings.namespace import PLAIN_RULES_KEY, sizes_for
+from hdfsd.config.sizes import Sizes
 from hdfsd.daemons.kms_configuration import kms_configuration
-from hdfsd.io.site import configuration_of, generic_options
+from hdfsd.io.site import configuration_of, generic_options, read_configuration
 from hdfsd.metadata_backup import history, restore
 from hdfsd.metadata_backup.create import Request, create
 from hdfsd.metadata_backup.folder import Backup
@@ -51,17 +54,35 @@ def main(arguments: Sequence[str]) -> int:
         return 0
     try:
         command, path, options = _parse(words)
+        sizes = _choose_rules(arguments)
         if command == "restore":
-            _restore(arguments, Backup(path, _passphrase(options)), options)
+            _restore(arguments, Backup(path, _passphrase(options)), options, sizes)
         elif command == "verify":
-            _print_verdict(path, verify(Backup(path, _passphrase(options))), options)
+            _print_verdict(path, verify(Backup(path, _passphrase(options)), sizes=sizes), options)
         else:
             conf, _ = configuration_of(arguments, anywhere=True)
-            _print_verdict(path, create(conf, _request(conf, path, options)), options)
+            _print_verdict(path, create(conf, _request(conf, path, options), sizes), options)
     except UsageError as error:
         print(f"hdfsd backup: {error}\nRun `hdfsd backup --help`.", file=sys.stderr)
         return 2
     return 0
+
+
+def _choose_rules(arguments: Sequence[str]) -> Sizes:
+    """Turns the extension off if the plain rules are set, and returns the sizes to use."""
+    generic = generic_options(arguments, anywhere=True, warn=False)
+    try:
+        conf = read_configuration(
+            generic.directory, files=generic.files, overrides=generic.overrides
+        )
+    except (ConfigError, OSError):
+        # A backup can be verified on a machine whose site files are lost or damaged.
+        conf = Configuration(
+            {key: SetProperty(value, False, "-D") for key, value in generic.overrides.items()}
+        )
+    if is_plain := conf.get_bool(PLAIN_RULES_KEY):
+        native.turn_off()
+    return sizes_for(plain_rules=is_plain)
 
 
 def _parse(words: Sequence[str]) -> tuple[str, Path, Options]:
@@ -174,14 +195,14 @@ def _print_verdict(path: Path, verdict: Verdict, options: Options) -> None:
     )
 
 
-def _stops(backup: Backup, options: Options) -> restore.Stops:
+def _stops(backup: Backup, options: Options, sizes: Sizes) -> restore.Stops:
     names = _chosen([one.nameservice for one in backup.manifest.namespaces], options)
     txid, stops = _txid(options, "--before-txid", len(names)), {}
     for saved in (one for one in backup.manifest.namespaces if one.nameservice in names):
         if txid is not None:
             stops[saved] = history.stop_before_txid(saved, txid)
         elif (time := options.get("--before-time")) is not None:
-            stops[saved] = history.stop_before_time(saved, backup.read, _time_ms(time))
+            stops[saved] = history.stop_before_time(saved, backup.read, _time_ms(time), sizes)
         else:
             stops[saved] = saved.last_txid
     return stops
@@ -201,12 +222,12 @@ def _targets(
     return restore.into_journalnode(backup, stops, conf)
 
 
-def _restore(arguments: Sequence[str], backup: Backup, options: Options) -> None:
-    stops = {} if options.get("--role") == "kms" else _stops(backup, options)
+def _restore(arguments: Sequence[str], backup: Backup, options: Options, sizes: Sizes) -> None:
+    stops = {} if options.get("--role") == "kms" else _stops(backup, options, sizes)
     targets, as_json = _targets(arguments, backup, stops, options), "--json" in options
     namespaces = []
     for saved, last_txid in stops.items():
-        proof = history.prove(saved, backup.read, last_txid)
+        proof = history.prove(saved, backup.read, last_txid, sizes)
         loss = history.loss(saved, backup.read, last_txid)
         facts = _facts(saved, proof, last_txid)
         facts["undoesAppends"] = bool(way_back(saved, backup.read, last_txid).appends_end)

@@ -42,7 +42,7 @@ from hdfsd.config.settings.audit import AuditSettings
 from hdfsd.config.settings.bookkeeper import BookKeeperSettings
 from hdfsd.config.settings.locks import takeover_silence_ms
 from hdfsd.config.settings.metadata_scan import MetadataScanSettings
-from hdfsd.config.settings.namespace import Limits
+from hdfsd.config.settings.namespace import Limits, sizes_for
 from hdfsd.config.sizes import Sizes
 from hdfsd.config.web_addresses import bound_to, web_addresses
 
@@ -385,6 +385,9 @@ class NameNodeSettings:
         "dfs.namenode.datanode.registration.ip-hostname-check", unset=False
     )
     usage_metrics_top: int = setting("hdfsd.namenode.usage.metrics.top", least=0, most=1000)
+    plain_rules: bool = setting("hdfsd.namenode.plain-rules", optional=True)
+    last_crash: str = ""
+    """The cause of the crash because of which this NameNode uses the plain rules, or ""."""
 
     @property
     def ha(self) -> bool:
@@ -398,6 +401,13 @@ class NameNodeSettings:
         limits, blocks = replace(self.limits, sizes=sizes), replace(self.blocks, sizes=sizes)
         return replace(self, limits=limits, blocks=blocks)
 
+    @property
+    def uses_plain_rules(self) -> bool:
+        return self.plain_rules or bool(self.last_crash)
+
+    def after_crash(self, cause: str) -> NameNodeSettings:
+        return replace(self, last_crash=cause).with_sizes(self.sizes.without_batches())
+
     @classmethod
     def from_configuration(cls, conf: Configuration, is_local: LocalHost) -> NameNodeSettings:
         """Reads the settings of the NameNode on this machine."""
@@ -409,7 +419,7 @@ class NameNodeSettings:
         own, nodes = namenode(conf, nameservice, node_id), namenode_ids(conf, nameservice)
         http, https = web_addresses(conf, "dfs.namenode.http-address", "dfs.namenode.https-address")
         hosts = "dfs.namenode.http-bind-host", "dfs.namenode.https-bind-host"
-        return cls(
+        found = cls(
             nameservice=nameservice,
             node_id=node_id,
             addresses=own,
@@ -458,6 +468,7 @@ class NameNodeSettings:
             webhdfs=WebHdfsSettings.from_configuration(conf),
             **keyed_values(cls, conf),
         )
+        return found.with_sizes(sizes_for(plain_rules=found.plain_rules))
 
 
 def _is_shortened(conf: Configuration, key: str) -> bool:

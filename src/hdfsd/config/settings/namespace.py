@@ -10,6 +10,7 @@ from hdfsd.config.replicas.storage_policies import PolicySettings
 from hdfsd.config.sizes import ORDINARY, Sizes
 
 EC_POLICY_KEY = "dfs.namenode.ec.system.default.policy"
+PLAIN_RULES_KEY = "hdfsd.namenode.plain-rules"
 LEASE_SOFT_LIMIT_MS = 60_000
 """The soft limit of a lease, which is fixed in Hadoop too
 (HdfsConstants.LEASE_SOFTLIMIT_PERIOD)."""
@@ -92,6 +93,10 @@ class Limits:
             default_ec_policy=default_ec_policy(conf),
             **keyed_values(cls, conf),
         )
+
+
+def sizes_for(*, plain_rules: bool) -> Sizes:
+    return ORDINARY.without_batches() if plain_rules else ORDINARY
 
 
 def default_ec_policy(conf: Configuration) -> str:

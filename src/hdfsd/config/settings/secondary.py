@@ -39,6 +39,7 @@ class SecondarySettings:
     """The process ends when more merges than this have failed in a row."""
     checkpoint: CheckpointSettings
     call_timeout_ms: int
+    plain_rules: bool = setting("hdfsd.namenode.plain-rules", optional=True)
 
     @classmethod
     def from_configuration(cls, conf: Configuration, is_local: LocalHost) -> SecondarySettings:

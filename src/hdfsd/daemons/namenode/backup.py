@@ -11,6 +11,7 @@ from hdfsd.backupnode.checkpoint_node import CheckpointNode
 from hdfsd.backupnode.missing_edits import ImageNeeded
 from hdfsd.backupnode.roles import Role
 from hdfsd.backupnode.server import BackupNode
+from hdfsd.base import native
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.checks.review import Daemon
 from hdfsd.config.configuration import Configuration
@@ -62,6 +63,8 @@ def run_copy(role: Role, conf: Configuration, user: str, impersonation: Imperson
     settings = BackupSettings.from_configuration(conf, nameservice, host)
     require_service_user(conf, (*settings.own.name_dirs, *settings.own.edits_dirs))
     check_settings(conf, Daemon.NAMENODE)
+    if settings.own.plain_rules:
+        native.turn_off()
     serve = _serve_checkpoints
     if role is Role.BACKUP:
         serve = partial(_serve_backup, uncached_groups(conf, settings.own.group_lookups_max))

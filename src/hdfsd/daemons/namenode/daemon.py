@@ -22,6 +22,7 @@ from hdfsd.daemons.command_lines import NAMENODE_COPIES, NAMENODE_JOBS, NAMENODE
 from hdfsd.daemons.impersonation import service_authorization_of
 from hdfsd.daemons.namenode.backup import ROLES, run_copy
 from hdfsd.daemons.namenode.commands import COMMANDS
+from hdfsd.daemons.namenode.crashes import marking_crashes, with_chosen_rules
 from hdfsd.daemons.namenode.edits_location import (
     LAST_RECORD_MS,
     check_location,
@@ -44,6 +45,7 @@ from hdfsd.daemons.service_manager import report_status, service_manager
 from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings, usable
 from hdfsd.failover.calls import RpcClients
+from hdfsd.io.files.disk import RealDisk
 from hdfsd.io.process.audit_log import open_audit_log, with_audit_properties
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
 from hdfsd.io.process.heartbeat import HeartbeatSender
@@ -81,6 +83,7 @@ from hdfsd.web.namenode.backup_node_metrics import SubordinatePages
 from hdfsd.web.namenode.failover_explainer import Explainer
 from hdfsd.web.namenode.failover_page import FailoverPage
 from hdfsd.web.namenode.fsck_page import FsckPage
+from hdfsd.web.namenode.plain_rules_panel import PlainRulesPanel
 from hdfsd.web.namenode.routes import NameNodePages
 from hdfsd.web.namenode.startup_pages import LoadingPages, progress_route
 from hdfsd.web.namenode.stop_page import stop_route
@@ -158,7 +161,10 @@ def name_node(
             webhdfs=webhdfs.handle if settings.webhdfs.enabled else None,
             fsck=fsck.handle,
             rolling_upgrade=lifecycle.rolling_upgrade,
-            panels=[SubordinatePages(lifecycle.subordinates)] if lifecycle.subordinates else (),
+            panels=[
+                PlainRulesPanel(settings, server.awaits_image),
+                *([SubordinatePages(lifecycle.subordinates)] if lifecycle.subordinates else ()),
+            ],
             common=CommonBeans(
                 "NameNode", this_process(), policy.servers, ports.clock, is_secure=ports.is_secure
             ),
@@ -180,7 +186,7 @@ def name_node(
         )
     )
     progress = StartupProgress()
-    return NameNodeServer(
+    server = NameNodeServer(
         settings,
         ports,
         user=user,
@@ -192,6 +198,7 @@ def name_node(
         startup=StartupPage(progress, LoadingPages(progress, ports.clock).handle),
         audit=audit,
     )
+    return server
 
 
 COLUMN_BYTES = 1 << 20
@@ -332,6 +339,7 @@ def main(arguments: Sequence[str]) -> int:
     settings = read_settings(conf)
     if option != READS_ONLY:
         require_service_user(conf, (*settings.name_dirs, *settings.edits_dirs))
+        settings = with_chosen_rules(settings, RealDisk())
     login = daemon_login(
         conf.scoped(nameservice, node_id), Role.NAMENODE, settings.addresses.rpc.host
     )
@@ -355,17 +363,18 @@ def main(arguments: Sequence[str]) -> int:
     ports = ports_with_conf_page(
         conf, (settings.http_bind, settings.https_bind), login=login, impersonation=impersonation
     )
-    return run_daemon(
-        lambda: serve(
-            settings,
-            ports,
-            user,
-            impersonation,
-            upgrading,
-            rolls_back=rolls_back,
-            rolling_upgrade_started=option == ROLLING_UPGRADE and not rolls_back,
-            files=operator_files(read_own),
-            conf=conf,
-        ),
-        "NameNode",
-    )
+    with marking_crashes(settings):
+        return run_daemon(
+            lambda: serve(
+                settings,
+                ports,
+                user,
+                impersonation,
+                upgrading,
+                rolls_back=rolls_back,
+                rolling_upgrade_started=option == ROLLING_UPGRADE and not rolls_back,
+                files=operator_files(read_own),
+                conf=conf,
+            ),
+            "NameNode",
+        )

@@ -67,8 +67,10 @@ def name_storage(settings: NameNodeSettings, ports: RealPorts) -> NameStorage:
         disk=ports.disk,
         image_dirs=settings.name_dirs,
         edits_dirs=settings.edits_dirs,
-        check=checker(ports.disk, ForkingSnapshotWriter()),
-        check_received=checker(ports.disk, ForkingSnapshotWriter(), is_own=False),
+        check=checker(ports.disk, ForkingSnapshotWriter(), sizes=settings.sizes),
+        check_received=checker(
+            ports.disk, ForkingSnapshotWriter(), is_own=False, sizes=settings.sizes
+        ),
         mode=settings.directory_mode,
     )
 

@@ -84,10 +84,10 @@ class Images:
         self.check()
         return txid
 
-    async def save(self, *, check_later: bool = False) -> SavedImage:
+    async def save(self, *, check_later: bool = False, purges_journal: bool = True) -> SavedImage:
         """Saves an image. The image of an active NameNode ends where a segment of the edit log
         ends, as in Hadoop's FSImage.saveNamespace: a SecondaryNameNode and a rollback work with
-        whole segments."""
+        whole segments. `purges_journal` is as in `purge`."""
         async with self._saving:
             txid = await self._prepare()
             # Memory is copied before the next `await` that pauses: nothing changes in between.
@@ -102,7 +102,7 @@ class Images:
                 before_publishing=self._all_durable,
                 check_later=check_later,
             )
-            await self.purge()
+            await self.purge(purges_journal=purges_journal)
             self.failed_directories.retry()
             digest = self._storage.stored_md5(image.path)
             is_checked = self._storage.last_loaded == txid
@@ -148,9 +148,9 @@ class Images:
         finally:
             self._is_checking = False
 
-    async def purge(self) -> None:
-        """Deletes images and edits that are no longer needed, here and on the journal. Does nothing
-        while a newer image has not been checked (P9)."""
+    async def purge(self, *, purges_journal: bool = True) -> None:
+        """Deletes images and edits that are no longer needed, here and, with `purges_journal`, on
+        the journal. Does nothing while a newer image has not been checked (P9)."""
         if self._storage.unchecked:
             return
         settings = self._settings
@@ -162,7 +162,7 @@ class Images:
             )
         )
         committer = self._committer()
-        if committer is not None and first_txid > 0:
+        if purges_journal and committer is not None and first_txid > 0:
             await committer.purge(first_txid)
 
     def has_recent(self, *, within_s: int, within_txns: int) -> bool:

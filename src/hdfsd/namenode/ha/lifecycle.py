@@ -181,7 +181,9 @@ class Lifecycle:
             storage=storage,
             disk=disk,
             images=self.images,
-            kept=RollbackImages(storage, disk, checker(disk, snapshots, is_own=False)),
+            kept=RollbackImages(
+                storage, disk, checker(disk, snapshots, is_own=False, sizes=settings.sizes)
+            ),
             tasks=self._tasks,
             new_sender=self._new_checkpointer,
             ha=settings.ha,

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, Protocol
 
 from hdfsd.base import native
-from hdfsd.base.errors import IllegalArgument, InvariantBroken, StandbyError
+from hdfsd.base.errors import HdfsdError, IllegalArgument, InvariantBroken, StandbyError
 from hdfsd.base.ids import InodeId, NamespaceInfo, TxId
 from hdfsd.base.priorities import Scheduler
 from hdfsd.blocks import events
@@ -79,6 +79,13 @@ def _new_retry_cache(
     if native.AVAILABLE:
         return native.extension.RetryCache(life_ms, NATIVE_RETRY_ENTRIES_MAX, KnownCall, Created)
     return RetryCache(life_ms=life_ms, entries_max=RETRY_ENTRIES_MAX, sizes=sizes)
+
+
+def _stop_if_unexpected(change: str, error: Exception) -> None:
+    """Raises InvariantBroken if a bug has interrupted a change. Otherwise a call would only fail,
+    and the NameNode would go on with a state that its edits do not describe."""
+    if not isinstance(error, HdfsdError):
+        raise InvariantBroken(f"P4: {change} failed half-way: {error!r}") from error
 
 
 class NameNodeState:
@@ -216,7 +223,11 @@ class NameNodeState:
             if self.namespace.stored_names.is_any_full:
                 self.namespace.stored_names.check(op)
         for op, frame in encoded:
-            self._apply(op, now_ms, is_strict=type(op) is not CloseOp)
+            try:
+                self._apply(op, now_ms, is_strict=type(op) is not CloseOp)
+            except Exception as error:
+                _stop_if_unexpected(op.NAME, error)
+                raise
             self.applied_txid = log.append(frame)
 
     def replay(self, op: EditOp, txid: TxId, now_ms: int) -> None:
@@ -269,15 +280,19 @@ class NameNodeState:
         """Frees some inodes, or removes the blocks that earlier steps have collected. Blocks are
         cheaper to remove in large batches."""
         edits, step = self.blocks.edits, self.namespace.sizes.removed_blocks_step
-        if len(edits.unowned) >= step or not removal.is_waiting(self.namespace):
-            edits.remove_unowned()
-            return
-        for effect in free_next(self.namespace):
-            match effect:
-                case BlocksRemoved(removed):
-                    edits.disown(removed)
-                case _:
-                    self._update_blocks(effect)
+        try:
+            if len(edits.unowned) >= step or not removal.is_waiting(self.namespace):
+                edits.remove_unowned()
+                return
+            for effect in free_next(self.namespace):
+                match effect:
+                    case BlocksRemoved(removed):
+                        edits.disown(removed)
+                    case _:
+                        self._update_blocks(effect)
+        except Exception as error:
+            _stop_if_unexpected("freeing deleted inodes", error)
+            raise
 
     def _apply(self, op: EditOp, now_ms: int, *, is_strict: bool = False) -> None:
         """Applies an op. With `is_strict`, it raises InvariantBroken afterwards if the op was

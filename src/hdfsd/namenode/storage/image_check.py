@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import TxId
 from hdfsd.config.settings.namespace import Limits
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.image.load import load
 from hdfsd.image.repairs import reported
 from hdfsd.namespace.state.inode import Permission
@@ -27,17 +28,23 @@ id). It raises HdfsdError if the image can't be loaded, and SnapshotLost if it c
 checked."""
 
 
-def checker(disk: Disk, snapshots: SnapshotWriter, *, is_own: bool = True) -> CheckImage:
+def checker(
+    disk: Disk, snapshots: SnapshotWriter, *, is_own: bool = True, sizes: Sizes = ORDINARY
+) -> CheckImage:
     """Returns a check. With `is_own`, it is for hdfsd's new images, which must need no repairs."""
 
     async def check(path: str, txid: TxId, namespace_id: int | None) -> None:
-        await snapshots.look(lambda: _load(disk, path, txid, namespace_id, is_own=is_own))
+        await snapshots.look(
+            lambda: _load(disk, path, txid, namespace_id, is_own=is_own, sizes=sizes)
+        )
 
     return check
 
 
-def _load(disk: Disk, path: str, txid: TxId, namespace_id: int | None, *, is_own: bool) -> None:
-    namespace = Namespace(Limits(), Permission("", "", 0), 0)
+def _load(
+    disk: Disk, path: str, txid: TxId, namespace_id: int | None, *, is_own: bool, sizes: Sizes
+) -> None:
+    namespace = Namespace(Limits(sizes=sizes), Permission("", "", 0), 0)
     data = disk.read(path, limit=disk.size(path))
     with reported(path, log.warning) as repaired:
         header = load(data, namespace, path, None if is_own else repaired)

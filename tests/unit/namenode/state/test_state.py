@@ -297,3 +297,16 @@ def test_a_caller_with_no_snapshot_cleanup_to_await_removes_no_blocks() -> None:
     replay(state, [add_op("/f", 16386), close_op("/f", *blocks), ops.DeleteOp("/f", 5)])
     assert list(state.free_snapshot_states()) == []
     assert len(state.blocks.blocks) == 10
+
+
+def test_a_bug_in_the_middle_of_a_change_stops_the_namenode(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def fail(*_: object, **__: object) -> None:
+        raise KeyError(7)
+
+    rig = HandlerRig()
+    rig.state.commit([create("/f")], 0)
+    monkeypatch.setattr(rig.state.blocks.edits, "add_block", fail)
+    with pytest.raises(InvariantBroken, match=r"failed half-way: KeyError\(7\)"):
+        rig.state.commit([ops.AddBlockOp("/f", (FIRST,))], 0)

@@ -1,0 +1,89 @@
+"""Adapter. Makes a NameNode that a bug has ended start with the plain rules.
+
+All NameNodes replay the same edits, so a bug in a fast path would end each of them at each start.
+The plain rules are those for single rows, in Python. `namenode.background.crash_recovery` ends
+their use.
+"""
+
+from __future__ import annotations
+
+import logging
+import threading
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from hdfsd.base import native
+from hdfsd.base.errors import bug_in
+from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.config.settings.namespace import PLAIN_RULES_KEY
+from hdfsd.namenode.storage.crash_mark import CAUSE_BYTES_MAX, mark_paths, read_mark
+from hdfsd.ports.disk import Disk
+
+log = logging.getLogger(__name__)
+
+PATIENCE_S = 2
+"""How long a disk that hangs may delay the end of the process."""
+
+
+def with_chosen_rules(settings: NameNodeSettings, disk: Disk) -> NameNodeSettings:
+    """Returns the settings with the plain rules if the last NameNode here has crashed. Turns the
+    extension off if the plain rules apply, for either reason."""
+    if cause := read_mark(settings, disk):
+        settings = settings.after_crash(cause)
+        log.warning(
+            "using the plain rules, without batches and without the native extension, because this"
+            " NameNode has crashed (%s). It will save an image, after which a start is fast again",
+            cause,
+        )
+    elif settings.plain_rules:
+        log.warning(
+            "using the plain rules, without batches and without the native extension, because %s"
+            " is set",
+            PLAIN_RULES_KEY,
+        )
+    if settings.uses_plain_rules:
+        native.turn_off()
+    return settings
+
+
+@contextmanager
+def marking_crashes(settings: NameNodeSettings) -> Iterator[None]:
+    """Leaves the mark of a crash if a bug ends the enclosed code or the process."""
+    paths = mark_paths(settings)
+    if native.AVAILABLE:
+        native.extension.mark_crashes(paths)
+    try:
+        yield
+    except Exception as error:
+        if (bug := bug_in(error)) is not None:
+            cause = f"{type(bug).__name__}: {bug}"
+            _write_all(paths, cause.encode(errors="replace")[:CAUSE_BYTES_MAX] + b"\n")
+            then = "uses the plain rules"
+            if settings.uses_plain_rules:
+                then = "may fail too, because the plain rules were in use already"
+            # The command prints only the text of an error that has wrapped the bug.
+            log.critical(
+                "a bug has ended this NameNode (%s); its next start %s",
+                cause,
+                then,
+                exc_info=None if bug is error else bug,
+            )
+        raise
+
+
+def _write_all(paths: Sequence[str], content: bytes) -> None:
+    """Writes each file in a thread of its own. No sync is needed, because a lost mark costs only
+    one more restart."""
+
+    def write(path: str) -> None:
+        with suppress(OSError):
+            Path(path).write_bytes(content)
+
+    threads = [threading.Thread(target=write, args=(path,), daemon=True) for path in paths]
+    end_s = time.monotonic() + PATIENCE_S
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join(max(0, end_s - time.monotonic()))
