@@ -14,6 +14,7 @@ from hdfsd.blocks.manager import BlockManager
 from hdfsd.image import saved_snapshots
 from hdfsd.image.load import load
 from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namespace.checks import cache_pools
 from hdfsd.namespace.state import attributes, inode_records, usage
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, ROOT, FileRow, Permission
@@ -66,7 +67,8 @@ def _facts(state: NameNodeState) -> Facts:
     yield "the queue of unfinished blocks", ns.snapshots.unfinished_blocks
     yield "the list of erasure coding policies", retained.ec_policies
     yield "the list of tokens", (retained.delegation_tokens, retained.delegation_keys)
-    yield "the cache", (retained.cache_pools, retained.cache_directives, retained.next_directive_id)
+    pools = {name: cache_pools.complete(pool) for name, pool in retained.cache_pools.items()}
+    yield "the cache", (pools, retained.cache_directives, retained.next_directive_id)
     yield "the rolling upgrade", retained.rolling_upgrade_start_ms
     yield from _tree(ns)
     yield from _snapshots(ns)

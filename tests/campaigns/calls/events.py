@@ -1,0 +1,191 @@
+"""The kinds of events of a seed, with their weights."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from functools import partial
+
+from hdfsd.base.errors import RemoteFault
+from hdfsd.namespace.state.inode import DIRECTORY
+from hdfsd.sim.drawn_sizes import some_kinds
+from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.wire.messages import hdfs
+from hdfsd.wire.methods import Category
+from tests.campaigns.calls import features, foreign_edits, writers
+from tests.campaigns.calls.cluster import Cluster
+from tests.campaigns.calls.paths import joined
+from tests.support.fakes.served_namenode import METHODS
+
+Event = Callable[[Cluster], Awaitable[object] | None]
+_INODES_MAX = 100
+_LAST_PAGE = hdfs.SnapshotDiffReportCursorProto(startPath=b"", index=-1)
+_WRITERS_CALLS = {
+    *("addBlock", "complete", "fsync", "abandonBlock", "getAdditionalDatanode"),
+    *("updateBlockForPipeline", "updatePipeline"),
+}
+_NEED_OTHER_PARTS = {
+    *("getDelegationToken", "renewDelegationToken", "cancelDelegationToken", "rollingUpgrade"),
+    *("getCurrentEditLogTxid", "getEditsFromTxid"),
+}
+"""These calls need Kerberos or a real journal. `foreign_edits` makes their edits instead."""
+_SHAPING = {
+    *("mkdirs", "delete", "rename", "rename2", "getContentSummary", "getSnapshotDiffReport"),
+    *("allowSnapshot", "disallowSnapshot", "createSnapshot", "deleteSnapshot"),
+}
+_WALKING = (
+    *("getSnapshotDiffReport",) * 4,
+    *("getContentSummary",) * 3,
+    *("getQuotaUsage", "getSnapshotDiffReportListing", "delete", "delete", "getListing"),
+    *("getBlockLocations", "listOpenFiles"),
+)
+_DISTURBING = (
+    *("rename2", "rename2", "delete", "delete", "deleteSnapshot", "createSnapshot", "mkdirs"),
+    *("setOwner", "setPermission", "truncate", "create"),
+)
+_FREQUENT = {
+    **dict.fromkeys(("delete", "rename", "rename2", "createSnapshot", "deleteSnapshot"), 10),
+    **dict.fromkeys(("create", "mkdirs", "append", "truncate", "allowSnapshot"), 5),
+    **dict.fromkeys(("concat", "setReplication", "setStoragePolicy", "setQuota"), 3),
+    **dict.fromkeys(("setPermission", "setOwner", "createEncryptionZone"), 3),
+    **dict.fromkeys(("getContentSummary", "getSnapshotDiffReport"), 12),
+    **dict.fromkeys(("getQuotaUsage", "getSnapshotDiffReportListing", "getListing"), 5),
+}
+
+
+def draw_events(dice: SimDice) -> list[Event]:
+    """Returns the kinds of events of a seed, each as often as its weight says. A third of the seeds
+    only change the shape of the tree, where the cleanup has most of its work."""
+    events: dict[Event, int] = {
+        _fill: 10,
+        _change_many: 6,
+        _nest: 3,
+        _remove_project: 3,
+        _disturb: 15,
+        Cluster.replay_some: 6,
+        Cluster.restart: 3,
+        Cluster.fail_over: 2,
+    }
+    methods = _SHAPING
+    if dice.chance(2 / 3):
+        methods = METHODS.keys() - _WRITERS_CALLS - _NEED_OTHER_PARTS
+        events |= _features()
+    for name in sorted(methods):
+        if (category := METHODS[name].facts.category) in (Category.READ, Category.WRITE):
+            event = _read if category is Category.READ else Cluster.call_aside
+            events[partial(event, method=name)] = _FREQUENT.get(name, 1)
+    return [event for event, weight in some_kinds(events, dice).items() for _ in range(weight)]
+
+
+def _features() -> dict[Event, int]:
+    actions = {"add_block": 6, "complete": 6, "fsync": 3, "abandon_block": 2, "replace_datanode": 2}
+    return {
+        **{partial(writers.continue_a_file, action=one): n for one, n in actions.items()},
+        **{partial(foreign_edits.log, make=make): n for make, n in foreign_edits.MAKERS.items()},
+        _recover_blocks: 6,
+        _pass_time: 3,
+        _start_job: 5,
+        _move_to_trash: 2,
+        Cluster.retry: 2,
+        **dict.fromkeys((features.encrypt_a_directory, features.stripe_a_directory), 2),
+        **dict.fromkeys((features.cache_a_directory, features.satisfy_a_policy), 2),
+        **dict.fromkeys((features.list_for_webhdfs, features.list_in_batches), 2),
+        **dict.fromkeys((features.follow_events, foreign_edits.go_back_in_time), 1),
+    }
+
+
+async def _read(cluster: Cluster, method: str) -> None:
+    request, user = cluster.requests.make(method), cluster.user()
+    if cluster.dice.chance(0.2):
+        await cluster.read_from_follower(method, request, user)
+        return
+    reply = (await cluster.read(method, request, user)).reply
+    while method == "getSnapshotDiffReportListing" and reply.done():
+        page = reply.result()
+        if isinstance(page, RemoteFault) or page.diffReport.cursor == _LAST_PAGE:
+            return
+        request = type(request).FromString(request.SerializeToString())
+        request.cursor.CopyFrom(page.diffReport.cursor)
+        reply = (await cluster.read(method, request, user)).reply
+
+
+async def _disturb(cluster: Cluster) -> None:
+    """Starts a call that walks a tree, and changes that tree in each of the call's pauses."""
+    dice, (root, names) = cluster.dice, cluster.requests.paths.snapshot_root()
+    method, cluster.focus, given = dice.pick(_WALKING), root, {}
+    if "Diff" in method and names:
+        await _change_many(cluster)
+        await cluster.call("createSnapshot", "hdfs", snapshotRoot=root, snapshotName="last")
+        given = {"snapshotRoot": root, "fromSnapshot": names[0]}
+        given["toSnapshot"] = dice.pick((names[-1], "last", "last", ""))
+    if method == "delete":
+        reply = await cluster.call_aside(method, dice.pick(("ann", "bob")))
+    else:
+        request = cluster.requests.make(method, **given)
+        reply = (await cluster.read(method, request, cluster.user())).reply
+    changes = [dice.pick(_DISTURBING) for _ in range(3)]
+    for _ in range(12):
+        if reply.done():
+            break
+        await cluster.call(dice.pick(changes), "hdfs")
+        await asyncio.sleep(0)
+        await cluster.advance()
+    cluster.focus = "/"
+    if given and dice.chance(0.7):
+        await cluster.call("deleteSnapshot", "hdfs", snapshotRoot=root, snapshotName="last")
+
+
+async def _fill(cluster: Cluster) -> None:
+    if cluster.plain.ns.inode_count < _INODES_MAX:
+        await writers.fill_a_directory(cluster)
+
+
+async def _change_many(cluster: Cluster) -> None:
+    """Makes the same call for most children of a directory."""
+    dice, paths = cluster.dice, cluster.requests.paths
+    method = dice.pick(("setOwner", "setReplication", "delete", "truncate", "rename2", "setTimes"))
+    target = paths.existing(DIRECTORY)
+    for path in paths.children(paths.existing().rpartition("/")[0]):
+        if dice.chance(0.7):
+            await cluster.call(method, src=path, dst=joined(target, path.rpartition("/")[2]))
+
+
+async def _nest(cluster: Cluster) -> None:
+    if cluster.plain.ns.inode_count < _INODES_MAX:
+        path = cluster.requests.paths.new() + "/d" * cluster.dice.pick((3, 8, 20))
+        await cluster.call("mkdirs", src=path)
+
+
+async def _remove_project(cluster: Cluster) -> None:
+    """Deletes the contents of a snapshottable directory, then its snapshots, then itself."""
+    dice, paths = cluster.dice, cluster.requests.paths
+    root, names = paths.snapshot_root()
+    dice.shuffle(names)
+    calls = [("delete", {"src": path}) for path in paths.children(root) if dice.chance(0.7)]
+    calls += [("deleteSnapshot", {"snapshotRoot": root, "snapshotName": name}) for name in names]
+    for method, given in [*calls, ("delete", {"src": root})]:
+        await cluster.call(method, "hdfs", **given)
+        await cluster.advance()
+
+
+async def _move_to_trash(cluster: Cluster) -> None:
+    trash = "/user/ann/.Trash/Current"
+    await cluster.call("mkdirs", src=trash)
+    await cluster.call("rename2", dst=joined(trash, cluster.dice.pick("abc")), moveToTrash=True)
+
+
+def _recover_blocks(cluster: Cluster) -> None:
+    cluster.datanodes.send_heartbeats(cluster.active)
+
+
+async def _pass_time(cluster: Cluster) -> None:
+    """Lets leases, tokens and trash expire, and the jobs that wait for a timer continue."""
+    cluster.site.clock.ms += cluster.dice.pick((1000, 100_000, 2_000_000))
+    for namenode in cluster.namenodes:
+        cluster.datanodes.send_heartbeats(namenode)
+    await cluster.wait(cluster.dice.pick((0.0, 1.0)))
+
+
+def _start_job(cluster: Cluster) -> None:
+    monitors = cluster.active.monitors
+    cluster.active.start_job(cluster.dice.pick((monitors.check_leases, monitors.trash.empty_all)))
