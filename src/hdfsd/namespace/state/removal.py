@@ -49,7 +49,8 @@ def remove(ns: Namespace, row: int, freed: Freed) -> None:
 
 
 def _delete(ns: Namespace, row: int, freed: Freed) -> None:
-    if ns.snapshots.versions:
+    # Deleted directories may outlast the last version, while they wait in `unused_rows`.
+    if ns.snapshots.versions or ns.snapshots.deleted_children:
         history.delete_inode(ns, row, freed)
     else:
         freed.blocks += ns.free_inode(row)
