@@ -42,6 +42,7 @@ from hdfsd.namespace.apply import is_settled
 from hdfsd.namespace.checks import quota, zones
 from hdfsd.namespace.checks.permission import Principal
 from hdfsd.namespace.mutate.zones import can_encrypt
+from hdfsd.namespace.state import removal
 from hdfsd.namespace.state.attributes import policy_or_default
 from hdfsd.namespace.state.inode import NO_ROW
 from hdfsd.namespace.state.tree import Namespace
@@ -136,8 +137,8 @@ def _get_listing(context: HandlerContext, run: Run) -> Answered:
 
 
 def _get_content_summary(context: HandlerContext, run: Run) -> Answered:
-    limits = context.state.namespace.limits
-    if limits.summary_checks_first:
+    limits = (ns := context.state.namespace).limits
+    if limits.summary_checks_first or removal.is_snapshot_cleanup_waiting(ns):
         return NONE_ANSWERED
     step = min(limits.summary_step or OFF, limits.sizes.native_summary_step)
     return native.extension.get_content_summary(run, _reading(context, run), step)

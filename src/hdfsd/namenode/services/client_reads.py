@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
+from contextlib import suppress
+from typing import TypeVar
 
-from hdfsd.base.errors import FileNotFound, IllegalArgument, ObserverRetryOnActive
+from hdfsd.base.errors import IllegalArgument, ObserverRetryOnActive
 from hdfsd.base.ids import Block
 from hdfsd.config.settings.namenode import ServerDefaults
 from hdfsd.namenode.calls.checks import serves
@@ -35,6 +37,21 @@ HA_STATES = {
     HAState.STANDBY: ha_service.STANDBY,
     HAState.OBSERVER: ha_service.OBSERVER,
 }
+
+
+T = TypeVar("T")
+
+
+class _BlockRemoved(Exception):
+    """A file has lost a block during a pause, because it was deleted or truncated."""
+
+
+def _until_located(attempt: Callable[[], Generator[None, None, T]]) -> Generator[None, None, T]:
+    """Repeats an attempt that looks files up and locates their blocks, until no block is removed
+    in its pauses."""
+    while True:
+        with suppress(_BlockRemoved):
+            return (yield from attempt())
 
 
 @serves(CLIENT_PROTOCOL)
@@ -70,6 +87,11 @@ class ClientReads:
 
     @in_steps
     def get_located_file_info(
+        self, request: client_namenode.GetLocatedFileInfoRequestProto, call: Call
+    ) -> Generator[None, None, client_namenode.GetLocatedFileInfoResponseProto]:
+        return _until_located(lambda: self._located_file_info(request, call))
+
+    def _located_file_info(
         self, request: client_namenode.GetLocatedFileInfoRequestProto, call: Call
     ) -> Generator[None, None, client_namenode.GetLocatedFileInfoResponseProto]:
         context = self._context
@@ -111,7 +133,8 @@ class ClientReads:
         self, request: client_namenode.GetListingRequestProto, call: Call
     ) -> Generator[None, None, client_namenode.GetListingResponseProto]:
         response = client_namenode.GetListingResponseProto()
-        yield from self.partial_listing(request, call, into=response.dirList)
+        if (yield from self.partial_listing(request, call, into=response.dirList)) is None:
+            response.Clear()
         return response
 
     def partial_listing(
@@ -124,20 +147,23 @@ class ClientReads:
         """Returns the next part of a listing, or None if the path does not exist. If `into` is
         given, that message is filled instead of a new one."""
         part = hdfs.DirectoryListingProto() if into is None else into
-        listing = self._list(request, call, part)
-        if listing is None:
-            return None
-        if request.needLocation:
-            count = yield from self._locate_listed(listing, request.src, call)
-            part.remainingEntries += len(listing.statuses) - count
-            del part.partialListing[count:]
-        return part
+        while (listing := self._list(request, call, part)) is not None:
+            if not request.needLocation:
+                return part
+            with suppress(_BlockRemoved):
+                count = yield from self._locate_listed(listing, request.src, call)
+                part.remainingEntries += len(listing.statuses) - count
+                del part.partialListing[count:]
+                return part
+            part.Clear()
+        return None
 
     def _locate_listed(
         self, listing: query.Listing, path: str, call: Call
     ) -> Generator[None, None, int]:
         """Adds locations to the statuses and stops after dfs.ls.limit locations, so that the reply
-        stays small. Returns the number of finished statuses."""
+        stays small. It also stops after a file that takes pauses, because the other rows may be
+        reused by then. Returns the number of finished statuses."""
         namespace, blocks = self._context.state.namespace, self._context.state.blocks
         budget = namespace.limits.list_limit
         small_files = (
@@ -153,9 +179,9 @@ class ClientReads:
                 budget -= status.block_replication
                 continue
             file = query.located_row(namespace, row, in_snapshot=listing.in_snapshot)
-            if len(file.blocks) > self._step:
-                small_files = None  # Storages may change during the pauses.
             yield from self._add_locations(status, file, path, call)
+            if len(file.blocks) > self._step:
+                return index + 1
             each = file.ec_policy.layout.units if file.ec_policy else status.block_replication
             budget -= len(status.locations.blocks) * each
         return len(listing.statuses)
@@ -164,22 +190,21 @@ class ClientReads:
     def get_content_summary(
         self, request: client_namenode.GetContentSummaryRequestProto, call: Call
     ) -> Generator[None, None, client_namenode.GetContentSummaryResponseProto]:
-        context, answer = self._context, client_namenode.GetContentSummaryResponseProto()
-        yield from query.content_summary(
-            context.state.namespace, context.who(call.caller), request.path, answer.summary
-        )
+        state, who = self._context.state, self._context.who(call.caller)
+        if query.count_depends_on_cleanup(state.namespace, who, request.path):
+            yield from state.free_snapshot_states()
+        answer = client_namenode.GetContentSummaryResponseProto()
+        yield from query.content_summary(state.namespace, who, request.path, answer.summary)
         return answer
 
     @in_steps
     def get_quota_usage(
         self, request: client_namenode.GetQuotaUsageRequestProto, call: Call
     ) -> Generator[None, None, client_namenode.GetQuotaUsageResponseProto]:
-        context = self._context
+        state, who = self._context.state, self._context.who(call.caller)
         # Recently deleted inodes count in the usage until they are checked against snapshots.
-        yield from context.state.free_snapshot_states()
-        usage = yield from query.quota_usage(
-            context.state.namespace, context.who(call.caller), request.path
-        )
+        yield from state.free_snapshot_states()
+        usage = yield from query.quota_usage(state.namespace, who, request.path)
         return client_namenode.GetQuotaUsageResponseProto(usage=usage)
 
     def get_preferred_block_size(
@@ -250,7 +275,8 @@ class ClientReads:
         who = context.who(call.caller)
         found = query.located_file(context.state.namespace, who, request.src, now_ms)
         if len(found.blocks) > self._step:
-            return begin(self._answer_in_steps(request, found, call), context.state)
+            steps = _until_located(lambda: self._answer_in_steps(request, call))
+            return begin(steps, context.state)
         response = client_namenode.GetBlockLocationsResponseProto()
         located = response.locations
         self._fill_located(located, found, request.offset, request.length, call)
@@ -260,13 +286,12 @@ class ClientReads:
         return response
 
     def _answer_in_steps(
-        self,
-        request: client_namenode.GetBlockLocationsRequestProto,
-        found: query.LocatedFile,
-        call: Call,
+        self, request: client_namenode.GetBlockLocationsRequestProto, call: Call
     ) -> Generator[None, None, client_namenode.GetBlockLocationsResponseProto]:
-        wanted = request.offset, request.length
-        located = yield from self._locate(found, request.src, wanted, call)
+        context, who = self._context, self._context.who(call.caller)
+        now_ms = context.clock.wall_ms()
+        found = query.located_file(context.state.namespace, who, request.src, now_ms)
+        located = yield from self._locate(found, (request.offset, request.length), call)
         self._check_locations(request, found, located)
         yield from self._add_tokens(located, call)
         return client_namenode.GetBlockLocationsResponseProto(locations=located)
@@ -321,19 +346,16 @@ class ClientReads:
         """Adds the located blocks of a file to its status. `path` is the path in the request."""
         located = status.locations
         if len(file.blocks) <= self._step:
-            try:
-                self._fill_located(located, file, 0, LONG_MAX, call)
-            except KeyError:
-                raise FileNotFound(f"File does not exist: {path}") from None
+            self._fill_located(located, file, 0, LONG_MAX, call)
         else:
-            located.CopyFrom((yield from self._locate(file, path, (0, LONG_MAX), call)))
+            located.CopyFrom((yield from self._locate(file, (0, LONG_MAX), call)))
         if self._context.state.ha_state is HAState.OBSERVER and not _all_located(located):
             self._send_to_active(path)
         if status.HasField("fileEncryptionInfo"):
             status.locations.fileEncryptionInfo.CopyFrom(status.fileEncryptionInfo)
 
     def _locate(
-        self, found: query.LocatedFile, path: str, wanted: tuple[int, int], call: Call
+        self, found: query.LocatedFile, wanted: tuple[int, int], call: Call
     ) -> Generator[None, None, hdfs.LocatedBlocksProto]:
         """Locates the blocks of a range (offset, length), in steps."""
         offset, length = wanted
@@ -346,7 +368,9 @@ class ClientReads:
                 try:
                     part = self._located(found, offset, length if is_last else stop - offset, call)
                 except KeyError:
-                    raise FileNotFound(f"File does not exist: {path}") from None
+                    if answer is None:
+                        raise  # There has been no pause.
+                    raise _BlockRemoved from None
                 if answer is None:
                     answer = part
                 else:

@@ -19,7 +19,8 @@ from hdfsd.wire.services import CLIENT_PROTOCOL
 
 @serves(CLIENT_PROTOCOL)
 class ClientSnapshots:
-    """The handlers of snapshot calls."""
+    """The handlers of snapshot calls. A report of differences first waits for the cleanup of
+    deleted snapshots, whose states it would otherwise show as changes."""
 
     def __init__(self, context: HandlerContext) -> None:
         self._context = context
@@ -88,6 +89,7 @@ class ClientSnapshots:
         self, request: client_namenode.GetSnapshotDiffReportRequestProto, call: Call
     ) -> Generator[None, None, client_namenode.GetSnapshotDiffReportResponseProto]:
         context = self._context
+        yield from context.state.free_snapshot_states()
         report = yield from snapshot_diff.report(
             context.state.namespace,
             context.who(call.caller),
@@ -102,6 +104,7 @@ class ClientSnapshots:
         self, request: client_namenode.GetSnapshotDiffReportListingRequestProto, call: Call
     ) -> Generator[None, None, client_namenode.GetSnapshotDiffReportListingResponseProto]:
         context = self._context
+        yield from context.state.free_snapshot_states()
         report = yield from snapshot_diff.listing(
             context.state.namespace,
             context.who(call.caller),

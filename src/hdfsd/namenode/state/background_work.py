@@ -110,6 +110,7 @@ async def run_in_steps(
         return value
     finally:
         state.long_works -= 1
+        work.close()  # Cancelled work must release what it holds, such as a watch of the tree.
 
 
 async def run_rounds(jobs: Sequence[Job], interval_s: float, state: Busy, clock: Clock) -> None:

@@ -8,15 +8,16 @@ from __future__ import annotations
 
 import sys
 from array import array
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
 from hdfsd.base import native
-from hdfsd.base.containers.column_values import divided
+from hdfsd.base.containers.column_values import divided, values_at
 from hdfsd.base.errors import AccessControl
 from hdfsd.editlog.ops import ACL_ACCESS, ACL_GROUP, ACL_USER, AclEntry
 from hdfsd.namespace.state import usage
+from hdfsd.namespace.state.containing_snapshots import row_in
 from hdfsd.namespace.state.inode import DIRECTORY, NO_ROW, Permission
 from hdfsd.namespace.state.tree import Namespace
 
@@ -261,9 +262,11 @@ def check_subtree_in_steps(
     ns: Namespace, who: Principal, top: int, bits: int, *, ignore_empty: bool
 ) -> SubtreeCheck:
     """Makes the checks of `check_subtree` in steps. Rows that change meanwhile are checked again,
-    so that the result holds for the whole tree at the end."""
+    so that the result holds for the whole tree at the end. The check ends if the tree is
+    deleted."""
+    checked = CheckedSubtree(top_id := ns.ids[top], bits)
     if _is_open_throughout(ns, who, top, bits):
-        return CheckedSubtree(ns.ids[top], bits)
+        return checked
     changed: dict[int, None] = {}
     ns.watches.append(changed)
     below_top = ns.search_for((top,))
@@ -273,9 +276,14 @@ def check_subtree_in_steps(
         to_see = [top]
         count = 0
         while to_see or changed:
-            row = to_see.pop() if to_see else changed.popitem()[0]
+            was_queued = bool(to_see)
+            row = to_see.pop() if was_queued else changed.popitem()[0]
             if row != top:
+                if not ns.is_current(row):
+                    continue
                 if not below_top.covers(row):
+                    if was_queued:
+                        seen.clear()  # An ancestor has left, and may return with unchecked rows.
                     continue
                 _check_sticky_siblings(ns, who, row)
             if ns.kinds[row] == DIRECTORY:
@@ -296,9 +304,11 @@ def check_subtree_in_steps(
             if count >= ns.limits.summary_step > 0:
                 count = 0
                 yield
+                if ns.row_of(top_id) != top:
+                    break
     finally:
         ns.watches = [watch for watch in ns.watches if watch is not changed]
-    return CheckedSubtree(ns.ids[top], bits)
+    return checked
 
 
 def _is_open_throughout(ns: Namespace, who: Principal, top: int, bits: int) -> bool:
@@ -339,27 +349,29 @@ def check_snapshot_subtree(
 ) -> Generator[None, None, None]:
     """Checks a tree as a snapshot contains it, in steps. The caller must stop if the snapshot is
     deleted in a pause."""
-    version_at = ns.snapshots.version_at
-    stack = [(NO_ROW, iter(array("i", [top])))]
-    count = 0
+
+    def state_of(inode_id: int) -> int:
+        return ns.snapshots.version_at(row_in(ns, inode_id, snapshot_id), snapshot_id)
+
+    # An entry has the id of a directory if it is sticky, and the ids of its unchecked children.
+    stack: list[tuple[int | None, Iterator[int]]] = [(None, iter([ns.ids[top]]))]
+    count, numpy_from = 0, ns.sizes.gathering_from
     while stack:
-        directory, rows = stack[-1]
-        row = next(rows, NO_ROW)
-        if row == NO_ROW:
+        sticky_id, ids = stack[-1]
+        if (inode_id := next(ids, None)) is None:
             stack.pop()
             continue
-        state = version_at(row, snapshot_id)
-        if directory != NO_ROW:
-            above = version_at(directory, snapshot_id)
-            if _sticky_forbids(ns, who, above, state):
-                raise _deny_sticky(ns, who, above, state)
+        state = state_of(inode_id)
+        if sticky_id is not None and _sticky_forbids(ns, who, above := state_of(sticky_id), state):
+            raise _deny_sticky(ns, who, above, state)
         if ns.kinds[state] == DIRECTORY:
             check(ns, who, state, bits)
             if children := ns.children.rows.get(state):
-                if not ns.permissions[ns.perms[state]].mode & STICKY:
+                if not (is_sticky := ns.permissions[ns.perms[state]].mode & STICKY):
                     count += len(children) // _FILES_PER_COST
-                    children, _ = divided(ns.kinds, children, DIRECTORY, ns.sizes.gathering_from)
-                stack.append((state, iter(children[:])))
+                    children, _ = divided(ns.kinds, children, DIRECTORY, numpy_from)
+                ids = iter(values_at(ns.ids, children, numpy_from))
+                stack.append((inode_id if is_sticky else None, ids))
         count += 1
         if count >= ns.limits.summary_step > 0:
             count = 0

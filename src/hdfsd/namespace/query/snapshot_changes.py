@@ -2,7 +2,9 @@
 
 A state is a snapshot's id, or CURRENT. Each search can begin at a name, so a page of a report costs
 only what it covers. Searches yield None where the caller may pause, and raise SnapshotFault if one
-of the snapshots was deleted during a pause. (DirectorySnapshottableFeature.computeDiff.)
+of the snapshots was deleted during a pause. Changes of the tree move the states of snapshots to
+other rows, so a search looks its inodes up again after a pause.
+(DirectorySnapshottableFeature.computeDiff.)
 """
 
 from __future__ import annotations
@@ -60,6 +62,9 @@ class Pair(NamedTuple):
     after: int
     place: LinkedPath
     """The path in the earlier state."""
+    inode_id: int = 0
+    pauses: int = 0
+    """The number of the search's pauses so far. The rows are valid until the next one."""
 
     @property
     def path(self) -> Names:
@@ -77,7 +82,8 @@ class Search:
     def __init__(self, ns: Namespace, asked: Comparison) -> None:
         self._ns = ns
         self._asked = asked
-        self._looked = 0
+        self._scope_id = ns.ids[asked.scope]
+        self._looked = self._pauses = 0
         self._step = step_of(ns)
         self._later_paths: dict[int, LinkedPath | None] = {}
         """Results of `_later_path` for directories."""
@@ -95,11 +101,8 @@ class Search:
         Everything before the path `start` is skipped. `is_start_changed` means that an earlier page
         has already found that the inode at `start` differs.
         """
-        ns, asked = self._ns, self._asked
-        there = member_at(ns, asked.scope, asked.earlier), member_at(ns, asked.scope, asked.later)
-        stack: list[Iterator[Pair | None]] = []
-        if NO_ROW not in there:
-            stack.append(iter((self._pair(*there, LinkedPath()),)))
+        ns, top = self._ns, self._find(self._scope_id, LinkedPath())
+        stack: list[Iterator[Pair | None]] = [] if top is None else [iter((top,))]
         on_the_way: LinkedPath | None = None  # The deepest directory so far that leads to `start`.
         while stack:
             for pair in stack[-1]:
@@ -123,15 +126,20 @@ class Search:
 
     def _report(self, pair: Pair) -> Iterator[Pair | None]:
         """Yields a change, whose path the caller will need."""
-        self._looked += pair.place.depth // LEVELS_PER_INODE
-        yield pair
+        if (valid := self._valid(pair)) is not None:
+            self.count_path(pair.place.depth)
+            yield valid
         yield from self._pause()
+
+    def count_path(self, depth: int) -> None:
+        """Adds the cost of handling a path to the work since the last pause."""
+        self._looked += depth // LEVELS_PER_INODE
 
     def created(self, pair: Pair, first: bytes = b"") -> Iterator[Child | None]:
         """Yields the children that only the later state of a directory has, from this name on."""
         for old, new in self._parts(pair, first):
             for child in [self._child(row) for row in _without(new, old)]:
-                self._looked += pair.place.depth // LEVELS_PER_INODE
+                self.count_path(pair.place.depth)
                 yield child
                 yield from self._pause()
             yield from self._pause()
@@ -139,40 +147,45 @@ class Search:
     def deleted(self, pair: Pair, first: bytes = b"") -> Iterator[Child | None]:
         """Yields the children that only the earlier state has, from this name on."""
         for old, new in self._parts(pair, first):
-            for row in _without(old, new):
-                target = self._later_path(self._renamed_to(row))
-                depth = pair.place.depth + (0 if target is None else target.depth)
-                self._looked += depth // LEVELS_PER_INODE
-                yield self._child(row, None if target is None else target.names())
+            for child in [self._child(row) for row in _without(old, new)]:
+                if child.is_reference and (target := self._later_path(child.inode_id)):
+                    self.count_path(target.depth)
+                    child = child._replace(target=target.names())
+                self.count_path(pair.place.depth)
+                yield child
                 yield from self._pause()
             yield from self._pause()
 
     def _candidates(self, pair: Pair, first: bytes) -> Iterator[Pair | None]:
         """Yields the children that are in both states, possibly under another name, and that may
         have changed."""
-        ns = self._ns
-        kinds, versions, leading = ns.kinds, ns.snapshots.versions, self._leading
         yield from self._pause()
         for old, new in self._parts(pair, first):
-            gone = set(_without(old, new))
-            for row in old:
-                if row in gone:
-                    renamed = self._renamed_to(row)
-                    if self._later_path(renamed) is not None:
-                        yield self._pair(row, renamed, LinkedPath(pair.place, ns.names[row]))
-                elif (kinds[row] == DIRECTORY or row in versions) and (
-                    leading is None or ns.ids[row] in leading
-                ):
-                    yield self._pair(row, row, LinkedPath(pair.place, ns.names[row]))
+            for child, was_renamed in [*self._in_both(pair.place, old, new)]:
+                if was_renamed and self._later_path(child.inode_id) is None:
+                    continue
+                if (valid := self._valid(child)) is not None:
+                    yield valid
             yield from self._pause()
 
-    def _child(self, row: int, target: Names | None = None) -> Child:
-        return Child(self._ns.ids[row], self._ns.names[row], self._is_renamed(row), target)
+    def _in_both(
+        self, directory: LinkedPath, old: Sequence[int], new: Sequence[int]
+    ) -> Iterator[tuple[Pair, bool]]:
+        """Yields the candidates among some children, and whether each was renamed."""
+        ns, gone = self._ns, set(_without(old, new))
+        kinds, versions, leading = ns.kinds, ns.snapshots.versions, self._leading
+        for row in old:
+            if row in gone:
+                place = LinkedPath(directory, ns.names[row])
+                if self._is_renamed(row) and (pair := self._find(ns.ids[row], place)):
+                    yield pair, True
+            elif (kinds[row] == DIRECTORY or row in versions) and (
+                leading is None or ns.ids[row] in leading
+            ):
+                yield self._pair(row, row, LinkedPath(directory, ns.names[row])), False
 
-    def _renamed_to(self, row: int) -> int:
-        """Returns the row in the later state of a child that left its directory, or NO_ROW if it
-        was deleted."""
-        return member_at(self._ns, row, self._asked.later) if self._is_renamed(row) else NO_ROW
+    def _child(self, row: int) -> Child:
+        return Child(self._ns.ids[row], self._ns.names[row], self._is_renamed(row))
 
     def _is_renamed(self, row: int) -> bool:
         """Returns whether a rename can describe an inode's change of place. A snapshot from
@@ -198,20 +211,30 @@ class Search:
 
     def _pair(self, row: int, later_row: int, place: LinkedPath) -> Pair:
         version_at, asked = self._ns.snapshots.version_at, self._asked
-        return Pair(row, version_at(row, asked.earlier), version_at(later_row, asked.later), place)
+        before, after = version_at(row, asked.earlier), version_at(later_row, asked.later)
+        return Pair(row, before, after, place, self._ns.ids[row], self._pauses)
 
-    def _later_path(self, row: int) -> LinkedPath | None:
-        """Returns the relative path in the later state, or None for a row outside the compared
-        directory."""
-        if row == NO_ROW:
-            return None
+    def _find(self, inode_id: int, place: LinkedPath) -> Pair | None:
+        """Looks an inode up, and returns None unless it is in both states."""
+        ns, asked = self._ns, self._asked
+        row = ns.newest_row(inode_id)
+        there = member_at(ns, row, asked.earlier), member_at(ns, row, asked.later)
+        return None if NO_ROW in there else self._pair(*there, place)
+
+    def _valid(self, pair: Pair) -> Pair | None:
+        """Returns a pair with rows that are valid now, or None if its inode has been deleted from
+        the present state."""
+        return pair if pair.pauses == self._pauses else self._find(pair.inode_id, pair.place)
+
+    def _later_path(self, inode_id: int) -> LinkedPath | None:
+        """Returns the relative path in the later state, or None for an inode that is not in the
+        compared directory there."""
         ns, asked = self._ns, self._asked
         if self._shape_changes != ns.shape.changes:
             self._shape_changes = ns.shape.changes
-            self._later_paths = {
-                member_at(ns, asked.scope, asked.later): LinkedPath(),
-                NO_ROW: None,
-            }
+            scope = member_at(ns, ns.newest_row(self._scope_id), asked.later)
+            self._later_paths = {scope: LinkedPath(), NO_ROW: None}
+        row = member_at(ns, ns.newest_row(inode_id), asked.later)
         unknown: list[int] = []
         while row not in self._later_paths:
             unknown.append(row)
@@ -240,16 +263,17 @@ class Search:
 
     def _parts(self, pair: Pair, name: bytes) -> Iterator[tuple[Sequence[int], Sequence[int]]]:
         """Yields the children of both states, for one range of names after another. Each range is
-        looked up anew, because the present state may change in a pause."""
+        looked up anew, and its rows are valid until the next pause."""
         ns, children = self._ns, self._ns.children
         size = min(ns.sizes.compared_children, self._step)
-        old: Sequence[int] = children.rows.get(pair.before, ())
-        new: Sequence[int] = children.rows.get(pair.after, ())
-        if not name and (count := max(len(old), len(new))) <= size:
-            self._looked += max(count, _PART_COST)
-            yield old[:], new[:]
-            return
-        while True:
+        while (valid := self._valid(pair)) is not None:
+            pair = valid
+            old: Sequence[int] = children.rows.get(pair.before, ())
+            new: Sequence[int] = children.rows.get(pair.after, ())
+            if not name and (count := max(len(old), len(new))) <= size:
+                self._looked += max(count, _PART_COST)
+                yield old, new
+                return
             sides = [
                 (state, children.rows.get(state, ()), children.index_from(state, name))
                 for state in (pair.before, pair.after)
@@ -272,6 +296,7 @@ class Search:
 
     def _paused(self) -> Iterator[None]:
         self._looked = 0
+        self._pauses += 1
         yield None
         require_snapshots(self._ns, self._asked)
 
@@ -318,6 +343,8 @@ def require_snapshots(ns: Namespace, asked: Comparison) -> None:
 
 def member_at(ns: Namespace, row: int, state: int) -> int:
     """Returns the row that represents an inode in a state, or NO_ROW when the inode isn't in it."""
+    if row == NO_ROW:
+        return NO_ROW
     members = ns.snapshots.all_rows(row)
     if state == CURRENT:
         return members[0] if ns.is_current(members[0]) else NO_ROW

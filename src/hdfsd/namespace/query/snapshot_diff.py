@@ -12,7 +12,7 @@ from heapq import merge
 from typing import NamedTuple
 
 from hdfsd.base import paths
-from hdfsd.base.errors import SnapshotFault
+from hdfsd.base.errors import FileNotFound, SnapshotFault
 from hdfsd.namespace.checks import permission
 from hdfsd.namespace.checks.permission import READ, Principal
 from hdfsd.namespace.checks.resolve import Resolved, require_directory, resolve
@@ -88,10 +88,14 @@ def start_comparison(
     first, last = (_state(ns, root, record, name) for name in (start, end))
     asked = Comparison(scope, root, min(first, last), max(first, last), first < last)
     if who is not None and not who.is_unrestricted:
+        scope_id = ns.ids[scope]
         for state in (first, last):
-            for _ in _check_state(ns, who, scope, state):
+            for _ in _check_state(ns, who, asked.scope, state):
                 yield
                 require_snapshots(ns, asked)
+                asked = asked._replace(scope=ns.newest_row(scope_id))
+                if asked.scope == NO_ROW:
+                    raise FileNotFound(f"Directory does not exist: {at.path}")
     return None if first == last else asked
 
 
@@ -172,9 +176,11 @@ def report(
     return answer
 
 
-def changes(ns: Namespace, asked: Comparison) -> Iterator[Change | None]:
+def changes(
+    ns: Namespace, asked: Comparison, search: Search | None = None
+) -> Iterator[Change | None]:
     """Yields all changes in the order of `Search.changed`, and None where the caller may pause."""
-    search = Search(ns, asked)
+    search = search or Search(ns, asked)
     for pair in search.changed():
         if pair is None:
             yield None
@@ -184,7 +190,7 @@ def changes(ns: Namespace, asked: Comparison) -> Iterator[Change | None]:
         if ns.kinds[pair.row] == DIRECTORY:
             yield from _collect(search.created(pair), created)
             yield from _collect(search.deleted(pair), deleted)
-        yield Change(pair.row, pair.path, created, deleted)
+        yield Change(ns.newest_row(pair.inode_id), pair.path, created, deleted)
 
 
 def _collect(children: Iterator[Child | None], into: list[Child]) -> Iterator[None]:
@@ -199,16 +205,14 @@ def _sorted_changes(ns: Namespace, asked: Comparison) -> Generator[None, None, l
     """Returns the changes in the order of the report. The list may be long, so it is sorted in
     parts, with pauses, and then merged."""
     parts: list[list[tuple[tuple[int, list[bytes]], Change]]] = [[]]
-    cost = 0
-    for change in changes(ns, asked):
+    for change in changes(ns, asked, search := Search(ns, asked)):
         if change is not None:
             place = _place(ns, change.row)
             parts[-1].append((place, change))
-            cost += 1 + place[0] // LEVELS_PER_INODE
-        if change is None or cost >= step_of(ns):
+            search.count_path(place[0])
+        else:
             parts[-1].sort(key=_first)
             parts.append([])
-            cost = 0
             yield
     parts[-1].sort(key=_first)
     found, cost = [], 0
@@ -369,7 +373,7 @@ class _Page:
     def _add(self, pair: Pair, first: int) -> Generator[None, None, Cursor | None]:
         """Adds the entries of a change, starting with the child number `first`. If `first` is -1,
         the entry of the inode itself is added too."""
-        path, inode_id = _joined(pair.path), self._ns.ids[pair.row]
+        path, inode_id = _joined(pair.path), pair.inode_id
         is_directory = self._ns.kinds[pair.row] == DIRECTORY
         if first < 0:
             if not self._left:
@@ -410,7 +414,7 @@ class _Page:
         entries = self._answer.deletedEntries if is_deleted else self._answer.createdEntries
         entry = entries.add()
         entry.fullpath = _joined((*pair.path, child.name))
-        entry.dirId, entry.fileId = self._ns.ids[pair.row], child.inode_id
+        entry.dirId, entry.fileId = pair.inode_id, child.inode_id
         entry.isReference = child.target is not None if is_deleted else child.is_reference
         if child.target is not None:
             entry.targetPath = _joined(child.target)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Callable, Collection, Generator, Sequence
+from contextlib import closing
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -43,7 +44,7 @@ from hdfsd.namespace.mutate.attributes import (
     may_see_xattr,
 )
 from hdfsd.namespace.query import tree_counts
-from hdfsd.namespace.state import attributes, usage
+from hdfsd.namespace.state import attributes, removal, usage
 from hdfsd.namespace.state.children import name_order
 from hdfsd.namespace.state.former_paths import cost_of, search_below
 from hdfsd.namespace.state.inode import (
@@ -714,6 +715,15 @@ def _unused_type_quotas(quotas: tuple[int, ...]) -> hdfs.StorageTypeQuotaInfosPr
     return infos
 
 
+def count_depends_on_cleanup(namespace: Namespace, who: Principal | None, path: str) -> bool:
+    """Returns whether the summary of a path has to wait for the cleanup of snapshots. Until that is
+    done, inodes and blocks count that no snapshot contains any more."""
+    if not removal.is_snapshot_cleanup_waiting(namespace):
+        return False
+    at = resolve(namespace, who, path, follow=False, reading=True)
+    return at.row >= 0 and tree_counts.depends_on_cleanup(namespace, at)
+
+
 def content_summary(
     namespace: Namespace,
     who: Principal | None,
@@ -723,14 +733,11 @@ def content_summary(
     """Answers getContentSummary by walking the tree in steps, and fills `into` if it is given.
     Requires READ_EXECUTE on every directory."""
     at = resolve(namespace, who, path, follow=False, reading=True)
+    if who is not None and namespace.limits.summary_checks_first:
+        at = yield from _checked_listable(namespace, who, path, at)
     if at.row < 0:
         raise FileNotFound(f"File does not exist: {at.path}")
-    if who is not None and not who.is_unrestricted and namespace.limits.summary_checks_first:
-        yield from _check_listable(namespace, who, at)
-        at = resolve(namespace, None, path, follow=False, reading=True)  # The check may pause.
-        if at.row < 0:
-            raise FileNotFound(f"File does not exist: {at.path}")
-    elif who is not None:
+    if who is not None:
         _check_snapshot_root(namespace, who, at)
     ec_policy_name = _summarized_ec_policy(namespace, at)
     limits = attributes.quotas_of(namespace, at.row)  # The row may be freed during the count.
@@ -769,18 +776,31 @@ def _check_snapshot_root(ns: Namespace, who: Principal, at: Resolved) -> None:
         permission.check(ns, who, at.row, _READ_EXECUTE, at.path)
 
 
-def _check_listable(ns: Namespace, who: Principal, at: Resolved) -> Generator[None, None, None]:
-    """Requires READ_EXECUTE on all directories of a tree, which may be in a snapshot."""
-    if at.snapshot_id == CURRENT:
-        yield from permission.check_subtree_in_steps(
-            ns, who, at.row, _READ_EXECUTE, ignore_empty=False
-        )
-        return
-    _check_snapshot_root(ns, who, at)
-    for _ in permission.check_snapshot_subtree(ns, who, at.row, at.snapshot_id, _READ_EXECUTE):
-        yield
-        if resolve(ns, None, at.path, follow=False, reading=True).snapshot_id != at.snapshot_id:
-            raise FileNotFound(f"File/Directory does not exist: {at.path}")
+def _checked_listable(
+    ns: Namespace, who: Principal, path: str, at: Resolved
+) -> Generator[None, None, Resolved]:
+    """Requires READ_EXECUTE on all directories of a tree, which may be in a snapshot. Returns the
+    path as it is resolved at the end. If it names another tree after a pause, the check starts
+    again."""
+    while at.row >= 0 and not who.is_unrestricted:
+        tree = ns.ids[at.row], at.snapshot_id
+        steps: Generator[None, None, object]
+        if at.snapshot_id == CURRENT:
+            steps = permission.check_subtree_in_steps(
+                ns, who, at.row, _READ_EXECUTE, ignore_empty=False
+            )
+        else:
+            _check_snapshot_root(ns, who, at)
+            steps = permission.check_snapshot_subtree(ns, who, at.row, tree[1], _READ_EXECUTE)
+        with closing(steps):
+            for _ in steps:
+                yield
+                at = resolve(ns, who, path, follow=False, reading=True)
+                if at.row < 0 or (ns.ids[at.row], at.snapshot_id) != tree:
+                    break
+            else:
+                break
+    return at
 
 
 def quota_usage(
@@ -790,10 +810,10 @@ def quota_usage(
     the tree in steps."""
     ns = namespace
     at = resolve(ns, who, path, follow=False, reading=True)
+    if who is not None:
+        at = yield from _checked_listable(ns, who, path, at)
     if at.row < 0:
         raise FileNotFound(f"File/Directory does not exist: {at.path}")
-    if who is not None and not who.is_unrestricted:
-        yield from _check_listable(ns, who, at)
     if (quotas := ns.quotas.get(at.row)) is None:
         counts, deleted = yield from tree_counts.count(ns, who, at)
         counts.add(deleted)

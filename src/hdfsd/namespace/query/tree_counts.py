@@ -20,7 +20,7 @@ from hdfsd.namespace.checks import permission
 from hdfsd.namespace.checks.permission import EXECUTE, READ, Principal
 from hdfsd.namespace.checks.resolve import Resolved
 from hdfsd.namespace.state import attributes, usage
-from hdfsd.namespace.state.containing_snapshots import is_in_snapshot, newest_of_all
+from hdfsd.namespace.state.containing_snapshots import is_in_snapshot, newest_of_all, row_in
 from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, NO_BLOCK
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW, SYMLINK
 from hdfsd.namespace.state.snapshot import CURRENT, NO_SNAPSHOT
@@ -70,6 +70,16 @@ def count(
     if with_deleted and ns.row_of(top_id) == at.row:
         yield from _in_steps(ns, count_deleted(ns, at.row, with_deleted, deleted))
     return counts, deleted
+
+
+def depends_on_cleanup(ns: Namespace, at: Resolved) -> bool:
+    """Returns whether the waiting cleanup of snapshots may change the counts of a tree. Only a
+    small tree is searched for rows with a past."""
+    if at.snapshot_id != CURRENT or usage.of_tree(ns, at.row).inodes > _batch_size(ns):
+        return True
+    snapshots = ns.snapshots
+    tables = snapshots.versions, snapshots.deleted_children, snapshots.renamed_from
+    return any(row in table for row in ns.subtree(at.row) for table in tables)
 
 
 def _in_steps(ns: Namespace, costs: Iterator[int]) -> Generator[None, None, None]:
@@ -274,16 +284,6 @@ def _latest_policies(ns: Namespace, rows: list[int]) -> list[int]:
     return [0] * len(rows)
 
 
-def _row_in(ns: Namespace, inode_id: int, snapshot_id: int) -> int:
-    """Returns an inode's row in a snapshot that contained it, or NO_ROW. Walks keep ids during a
-    pause, because a rename moves the versions to another row, and freed rows are reused."""
-    row = ns.newest_row(inode_id)
-    if row not in ns.snapshots.renamed_from:
-        return row
-    places = ns.snapshots.earlier_rows(row)
-    return next((one for one in places if is_in_snapshot(ns, one, snapshot_id)), NO_ROW)
-
-
 def _starts(ns: Namespace, rows: Sequence[int]) -> list[_Position]:
     return [(row, ns.shape.changes, ns.ids[row], 0) for row in rows if ns.kinds[row] == DIRECTORY]
 
@@ -301,7 +301,7 @@ def _parts_at(
             if inode_id in walked:
                 continue
             walked.add(inode_id)
-        if changes != shape.changes and (row := _row_in(ns, inode_id, snapshot_id)) == NO_ROW:
+        if changes != shape.changes and (row := row_in(ns, inode_id, snapshot_id)) == NO_ROW:
             continue
         children = ns.children.rows.get(ns.snapshots.version_at(row, snapshot_id), ())
         if at + size < len(children):
@@ -321,16 +321,16 @@ def _count_snapshot(
         _count_one(ns, who, at.row, counts)
         return
     top_id, snapshot_id, snapshots = ns.ids[at.row], at.snapshot_id, ns.snapshots
-    parts = _parts_at(ns, _starts(ns, [_row_in(ns, top_id, snapshot_id)]), snapshot_id)
+    parts = _parts_at(ns, _starts(ns, [row_in(ns, top_id, snapshot_id)]), snapshot_id)
     size, changes = _batch_size(ns), ns.shape.changes
     single_ids: list[int] = []
     while True:
         if changes != ns.shape.changes:
-            changes, top = ns.shape.changes, _row_in(ns, top_id, snapshot_id)
+            changes, top = ns.shape.changes, row_in(ns, top_id, snapshot_id)
             if top == NO_ROW or not is_in_snapshot(ns, top, snapshot_id):
                 raise FileNotFound(f"File does not exist: {at.path}")
         if single_ids:
-            if (row := _row_in(ns, single_ids.pop(), snapshot_id)) != NO_ROW:
+            if (row := row_in(ns, single_ids.pop(), snapshot_id)) != NO_ROW:
                 yield _count_one(ns, who, snapshots.version_at(row, snapshot_id), counts)
             continue
         states, cost, changed = [], 0, snapshots.versions.rows
@@ -435,7 +435,7 @@ class _FormerInodes:
         yield cost
         for row, inode_id, snapshot_id in left:
             is_valid = ns.ids[row] == inode_id and row in snapshots.renamed_to
-            found = row if is_valid else _row_in(ns, inode_id, snapshot_id)
+            found = row if is_valid else row_in(ns, inode_id, snapshot_id)
             if found != NO_ROW and inode_id not in self._known:
                 yield self._count_once(found, snapshot_id)
 
@@ -497,7 +497,7 @@ def _deleted_below(ns: Namespace, directory_ids: list[int]) -> Iterator[list[int
                 stack.append((ns.row_of(waiting[-1]), waiting.pop(), False, 0))
             directory, inode_id, is_index, start = stack.pop()
             left -= 1
-            if ns.ids[directory] != inode_id:
+            if directory == NO_ROW or ns.ids[directory] != inode_id:
                 continue
             if is_index:
                 found = [*ns.children.rows.get(directory, ())[start : start + size]]

@@ -102,6 +102,16 @@ def is_in_snapshot(ns: Namespace, row: int, snapshot_id: int) -> bool:
     return newest_snapshot(ns, row, snapshot_id + 1) == snapshot_id
 
 
+def row_in(ns: Namespace, inode_id: int, snapshot_id: int) -> int:
+    """Returns an inode's row in a snapshot that contained it, or NO_ROW. Walks keep ids during a
+    pause, because a rename moves the versions to another row, and freed rows are reused."""
+    row = ns.newest_row(inode_id)
+    if row not in ns.snapshots.renamed_from:
+        return row
+    places = ns.snapshots.earlier_rows(row)
+    return next((one for one in places if is_in_snapshot(ns, one, snapshot_id)), NO_ROW)
+
+
 def has_child(ns: Namespace, directory: int, snapshot_id: int, row: int) -> bool:
     """Returns whether a directory has this child in a snapshot that contains the directory."""
     copy = ns.snapshots.version_at(directory, snapshot_id)

@@ -441,16 +441,14 @@ class Namespace:
         self._directories[""] = ROOT
 
     def path_of_row(self, row: int) -> str:
-        if row == ROOT:
-            return "/"
+        """Returns the path of a row, which may be a snapshot copy, also one of the root."""
         parts: list[bytes] = []
-        while row != ROOT:
+        while (parent := self.parents[row]) != NO_ROW:
             parts.append(self.names[row])
-            row = self.parents[row]
-            ensure("tree", row >= 0, "an inode without a parent has no path")
-        parts.append(b"")
+            row = parent
+        ensure("tree", self.ids[row] == ROOT_INODE_ID, "an inode without a parent has no path")
         parts.reverse()
-        return b"/".join(parts).decode()
+        return "/" + b"/".join(parts).decode()
 
     def search_for(self, ancestors: Container[int]) -> AncestorSearch:
         """Returns a search that tells for many rows whether they are at or below these rows."""

@@ -148,6 +148,32 @@ def test_a_file_that_is_deleted_while_its_blocks_are_located(
         asyncio.run(answer)
 
 
+def test_a_file_that_is_truncated_while_its_blocks_are_located(set_sizes: SetSizes) -> None:
+    rig = with_nodes()
+    make_file(rig, "/f", *[100] * 8)
+    set_sizes(located_blocks_step=2)
+    request = c.GetBlockLocationsRequestProto(src="/f", offset=0, length=HUGE)
+    answer = rig.ask("get_block_locations", request)
+    rig.ask("truncate", c.TruncateRequestProto(src="/f", newLength=300, clientName="c1"))
+    located = asyncio.run(answer).locations
+    assert (located.fileLength, len(located.blocks)) == (300, 3)
+
+
+@pytest.mark.parametrize(("deleted", "left"), [("/d/a", b"b"), ("/d/b", b"a")])
+def test_a_listing_gives_no_file_the_blocks_of_another(
+    set_sizes: SetSizes, deleted: str, left: bytes
+) -> None:
+    rig = with_nodes()
+    blocks = {b"a": make_file(rig, "/d/a", *[100] * 8), b"b": make_file(rig, "/d/b", 100)}
+    set_sizes(located_blocks_step=2)
+    request = c.GetListingRequestProto(src="/d", startAfter=b"", needLocation=True)
+    answer = rig.ask("get_listing", request)
+    rig.ask("delete", c.DeleteRequestProto(src=deleted, recursive=False))
+    make_file(rig, "/in-the-same-row", 100)
+    (listed,) = asyncio.run(answer).dirList.partialListing
+    assert (listed.path, [*map(block_of, listed.locations.blocks)]) == (left, blocks[left])
+
+
 @pytest.mark.parametrize(("offset", "length"), [(1 << 63, 1), (0, 1 << 63), ((1 << 64) - 1, 5)])
 def test_negative_ranges_are_refused(offset: int, length: int) -> None:
     rig = with_nodes()
