@@ -734,6 +734,10 @@ def _disallow_snapshot(ns: Namespace, op: ops.DisallowSnapshotOp, now_ms: int) -
 def _create_snapshot(ns: Namespace, op: ops.CreateSnapshotOp, now_ms: int) -> Sequence[Effect]:
     row, record = _snapshottable(ns, op, op.snapshot_root)
     history.create_snapshot(ns, row, record, op.snapshot_name, op.mtime)
+    # A file that is being truncated gets its copy at once, because that has the final length.
+    for file in filter(ns.is_current, sorted(ns.recovering)):
+        if (recovery := ns.open_files[file].recovery) and recovery.truncate_to is not None:
+            history.record_write(ns, file, is_shared(ns, file, WRITES))
     _touch_directory(ns, row, op.mtime)
     return _NOTHING
 
