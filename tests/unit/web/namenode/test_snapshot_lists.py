@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from hdfsd.web.namenode.snapshot_lists import STEP_ROWS, attributes
+from hdfsd.config.sizes import ORDINARY
+from hdfsd.web.namenode.snapshot_lists import attributes
 from tests.support.snapshot_tree import Tree
 from tests.support.steps import counted
 
@@ -21,7 +22,7 @@ def test_directories_and_snapshots() -> None:
 
 def test_many_are_listed_in_steps() -> None:
     tree = Tree("/a")
-    for _ in range(STEP_ROWS + 1):
+    for _ in range(ORDINARY.listed_snapshots_step + 1):
         tree.snapshot("/a")
     found, steps = counted(attributes(tree.ns))
-    assert (steps, len(found["Snapshots"])) == (1, STEP_ROWS + 1)
+    assert (steps, len(found["Snapshots"])) == (1, ORDINARY.listed_snapshots_step + 1)
