@@ -360,10 +360,11 @@ class ClientReads:
         """Locates the blocks of a range (offset, length), in steps."""
         offset, length = wanted
         answer: hdfs.LocatedBlocksProto | None = None
-        start = 0
+        # An empty last block belongs to the step before it, because no range begins with it.
+        start, end = 0, min(offset + length, sum(block.num_bytes for block in found.blocks))
         for first in range(0, len(found.blocks), self._step):
             stop = start + sum(b.num_bytes for b in found.blocks[first : first + self._step])
-            is_last = first + self._step >= len(found.blocks) or stop >= offset + length
+            is_last = stop >= end
             if offset < stop or is_last:
                 try:
                     part = self._located(found, offset, length if is_last else stop - offset, call)
