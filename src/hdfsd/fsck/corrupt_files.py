@@ -102,11 +102,13 @@ def lines_with_snapshots(
         if file_status(ns, None, block.path) is not None:
             lines.append(str(block))
         for directory, record in ns.snapshots.snapshottable():
+            if ns.snapshots.directories.get(directory) is not record:
+                continue  # It was deleted in a pause.
             root = ns.path_of_row(directory).rstrip("/")
             if not block.path.startswith(f"{root}/"):
                 continue
             rest = block.path[len(root) :]
-            for snapshot in record.snapshots:
+            for snapshot in list(record.snapshots):
                 inside = f"{root}/{paths.SNAPSHOT_DIRECTORY}/{snapshot.name}{rest}"
                 if file_status(ns, None, inside) is not None:
                     lines.append(f"blk_{block.block_id}\t{inside}")

@@ -50,6 +50,8 @@ class Report:
         self._directories = self._symlinks = 0
         self._text = self._check.text
         self._verdict: str | None = None
+        self.checked_id: int | None = None
+        """The inode id of the file that was checked last, unless that is in a snapshot."""
 
     def take_text(self) -> str:
         """Returns the text that was written since the last call."""
@@ -141,6 +143,7 @@ class Report:
             if found.kind in (DIRECTORY, SYMLINK, ENTERED):
                 self._note(found)
             elif not check.passes(found):
+                self.checked_id = None if found.in_snapshot else self._ns.ids[found.row]
                 for _ in check.run(found):
                     yield None
                     take_break()

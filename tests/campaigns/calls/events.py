@@ -89,7 +89,9 @@ def _features() -> dict[Event, int]:
         Cluster.retry: 2,
         **dict.fromkeys((features.encrypt_a_directory, features.stripe_a_directory), 2),
         **dict.fromkeys((features.cache_a_directory, features.satisfy_a_policy), 2),
-        **dict.fromkeys((features.list_for_webhdfs, features.list_in_batches), 2),
+        **dict.fromkeys(
+            (features.list_for_webhdfs, features.list_in_batches, features.read_a_page), 2
+        ),
         **dict.fromkeys((features.follow_events, foreign_edits.go_back_in_time), 1),
     }
 

@@ -2,14 +2,21 @@
 
 from __future__ import annotations
 
+from contextlib import closing, suppress
+from itertools import islice
+
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
 from hdfsd.editlog import codec
+from hdfsd.fsck.options import options_of
+from hdfsd.fsck.report import Report
 from hdfsd.namespace.mutate.satisfier import take_request
 from hdfsd.namespace.query import status
 from hdfsd.namespace.query.inotify_events import events_of
 from hdfsd.namespace.state.inode import DIRECTORY
 from hdfsd.namespace.state.storage_policy import asks_satisfier
+from hdfsd.rpc.connection import Caller
+from hdfsd.web.namenode import snapshot_lists
 from hdfsd.wire.messages import client_namenode as c
 from hdfsd.wire.messages import encryption
 from tests.campaigns.calls.cluster import Cluster
@@ -90,3 +97,16 @@ async def list_in_batches(cluster: Cluster) -> None:
         request = c.GetBatchedListingRequestProto(
             paths=request.paths, startAfter=page.startAfter, needLocation=False
         )
+
+
+async def read_a_page(cluster: Cluster) -> None:
+    """Runs the work of /fsck or of the list of snapshots, with a change in each of its pauses."""
+    state, dice = cluster.active.state, cluster.dice
+    query = dict.fromkeys(("includeSnapshots", dice.pick(("files", "listcorruptfileblocks"))), "1")
+    report = Report(state.namespace, state.blocks, state.info, options_of(query), 0)
+    who = cluster.active.context.who(Caller(cluster.user(), None, ""))
+    steps = dice.pick((report.body(who, ""), snapshot_lists.attributes(state.namespace)))
+    with suppress(RemoteFault), closing(steps):
+        for _ in islice(steps, 10):
+            await cluster.call(dice.pick(("delete", "rename2", "deleteSnapshot", "mkdirs")), "hdfs")
+            cluster.active.clean_up_a_little()

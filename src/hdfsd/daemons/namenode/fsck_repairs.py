@@ -13,6 +13,7 @@ from typing import Any
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import Address
+from hdfsd.base.paths import RESERVED_INODES
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.encrypted_files import Ciphers, provider_for
 from hdfsd.client.lost_and_found import LostAndFound
@@ -49,7 +50,9 @@ class FsckRepairs:
         self._ports = ports
         self._read_configuration = read_configuration
 
-    async def __call__(self, caller: Caller, path: str, options: FsckOptions) -> bool:
+    async def __call__(
+        self, caller: Caller, path: str, options: FsckOptions, inode_id: int | None = None
+    ) -> bool:
         """Saves or deletes a damaged file, and returns whether that succeeded. If saving fails, the
         file is kept; Hadoop deletes it anyway."""
         client = RpcClient(
@@ -69,7 +72,9 @@ class FsckRepairs:
             if options.move:
                 await self._save(call, caller, path)
             if options.delete:
-                request = client_namenode.DeleteRequestProto(src=path, recursive=True)
+                # Another file may have taken the path since the check.
+                source = path if inode_id is None else f"{RESERVED_INODES}/{inode_id}"
+                request = client_namenode.DeleteRequestProto(src=source, recursive=False)
                 await call("delete", request)
                 log.info("fsck deleted the corrupt file %s", path)
         except HdfsdError as error:

@@ -26,9 +26,9 @@ from hdfsd.web.webhdfs.operations import ANYBODY
 log = logging.getLogger(__name__)
 
 FSCK = "/fsck"
-Repair = Callable[[Caller, str, FsckOptions], Awaitable[bool]]
-"""A function that moves or deletes a damaged file, as the options ask. It returns False if that
-failed."""
+Repair = Callable[[Caller, str, FsckOptions, int | None], Awaitable[bool]]
+"""A function that moves or deletes a damaged file, as the options ask. It gets the file's path
+and inode id, and returns False if it has failed."""
 
 
 def caller_of(request: HttpRequest) -> Caller:
@@ -82,7 +82,7 @@ class FsckPage:
             async with aclosing(steps):
                 async for damaged in steps:
                     if damaged is not None:
-                        repaired &= await self._repair(caller, damaged, options)
+                        repaired &= await self._repair(caller, damaged, options, report.checked_id)
                     self._reads.check_state()
                     if text := report.take_text():
                         await self._reads.settle()

@@ -14,7 +14,7 @@ def attributes(ns: Namespace) -> Work:
     directories: list[dict[str, Any]] = []
     snapshots: list[dict[str, Any]] = []
     for row, record in ns.snapshots.snapshottable():
-        if row not in ns.snapshots.directories:
+        if ns.snapshots.directories.get(row) is not record:
             continue
         path = ns.path_of_row(row)
         permission = ns.permissions[ns.perms[row]]
@@ -31,6 +31,8 @@ def attributes(ns: Namespace) -> Work:
             }
         )
         for snapshot in list(record.snapshots):
+            if not ns.snapshots.exists(snapshot.snapshot_id):
+                continue
             version = ns.snapshots.version_at(row, snapshot.snapshot_id)
             snapshots.append(
                 {

@@ -34,8 +34,11 @@ class Page:
         self.repair_works = True
         self.page = FsckPage(files.rig.context, DirectReads(self.policy), self._repair)
 
-    async def _repair(self, caller: Caller, path: str, options: FsckOptions) -> bool:
+    async def _repair(
+        self, caller: Caller, path: str, options: FsckOptions, inode_id: int | None
+    ) -> bool:
         self.repairs.append((caller.user, path))
+        self.repaired_id = inode_id
         return self.repair_works
 
     async def chunks(self, **query: str) -> list[str]:
@@ -100,6 +103,7 @@ def test_damaged_files_are_repaired_as_the_user_wants(files: CheckedFiles) -> No
     assert page.repairs == []
     assert page.text(ugi="hdfs", move="1").endswith("is CORRUPT")
     assert page.repairs == [("hdfs", "/d/lost")]
+    assert files.rig.state.namespace.path_of(page.repaired_id) == "/d/lost"
     page.repair_works = False
     text = page.text(ugi="hdfs", delete="1")
     assert text.endswith("fsck encountered internal errors!\n\n\nFsck on path '/' FAILED")
