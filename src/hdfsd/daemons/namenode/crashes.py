@@ -1,4 +1,4 @@
-"""Adapter. Makes a NameNode that a bug has ended start with the plain rules.
+"""Adapter. Makes a NameNode that a bug has ended start with the plain rules (P27).
 
 All NameNodes replay the same edits, so a bug in a fast path would end each of them at each start.
 The plain rules are those for single rows, in Python. `namenode.background.crash_recovery` ends
