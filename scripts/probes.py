@@ -119,7 +119,7 @@ def _service_class(package: str, protocol: str) -> type[Any]:
 
 
 def _is_class(found: object) -> bool:
-    return inspect.isclass(found)
+    return inspect.isclass(found) and not issubclass(found, Exception)
 
 
 def only_raises_not_built(function: Callable[..., Any]) -> bool:
