@@ -9,6 +9,7 @@ from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.editlog.ops import XATTR_RAW, AclEntry, XAttr
 from hdfsd.image.packing import StringNumbers, StringTable
 from hdfsd.image.repairs import Repairs
+from hdfsd.image.sections import has_valid_texts
 from hdfsd.namespace.state.inode import KEY_XATTR, DirectoryRow, FileLayout, FileRow, SymlinkRow
 from hdfsd.namespace.state.storage_policy import ORDINAL_OF_TYPE, TYPE_OF_ORDINAL
 from hdfsd.namespace.state.tree import Namespace
@@ -19,6 +20,7 @@ from hdfsd.wire.messages import fsimage as pb
 DELETED_BLOCK_BYTES = (1 << 63) - 1
 """The length with which Hadoop marks a block that it deletes (BlockCommand.NO_ACK). An image has it
 if a file or a diff still lists that block."""
+_REPLICATION_MAX = (1 << 15) - 1
 
 
 class InodePacker:
@@ -133,6 +135,8 @@ class InodeUnpacker:
             )
         writer = None
         if file.HasField("fileUC"):
+            if not has_valid_texts(file.fileUC):
+                raise ValueError(f"the writer of inode {inode_id} is not UTF-8")
             writer = (file.fileUC.clientName, file.fileUC.clientMachine)
         replication = 1 if policy_id else file.replication
         layout = FileLayout(replication, file.preferredBlockSize, file.storagePolicyID, policy_id)
@@ -199,9 +203,11 @@ class InodeUnpacker:
 
     def layout(self, layout: FileLayout) -> int:
         """Returns the index of a layout in the namespace. Raises KeyError for an unknown erasure
-        coding policy."""
+        coding policy, and ValueError for a replication that the block map can't hold."""
         index = self._layouts.get(layout)
         if index is None:
+            if layout.replication > _REPLICATION_MAX:
+                raise ValueError(f"the replication is {layout.replication}")
             if layout.ec_policy_id:
                 self._namespace.retained.ec_policy(layout.ec_policy_id)
             index = self._layouts[layout] = self._namespace.intern_layout(layout)

@@ -6,7 +6,7 @@ section, so an image that loads is complete. The caller verifies the MD5 digest.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from typing import Any, Literal, TypeVar, cast
 
 from hdfsd.base.errors import CorruptData
@@ -24,13 +24,13 @@ from hdfsd.image.inodes import InodeUnpacker, repaired_blocks
 from hdfsd.image.load_snapshots import SnapshotLoader
 from hdfsd.image.packing import StringTable
 from hdfsd.image.repairs import Repairs
-from hdfsd.image.sections import ImageHeader, ImageReader, Records
+from hdfsd.image.sections import ImageHeader, ImageReader, Records, has_valid_texts
 from hdfsd.image.string_table import read_strings
 from hdfsd.namespace.state import inode_records, usage
 from hdfsd.namespace.state.retained import EcPolicyRecord, layout_of_schema, schema_in
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.integers import int32, int64
-from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.wire.messages import Message, client_namenode, hdfs
 from hdfsd.wire.messages import fsimage as pb
 
 REQUIRED_SECTIONS = (sections.NS_INFO, sections.STRING_TABLE, sections.INODE, sections.INODE_DIR)
@@ -93,6 +93,14 @@ def load_in_steps(
 # -- sections around the tree ----------------------------------------------------------------
 
 
+def _messages(reader: ImageReader, name: str) -> Iterator[Message]:
+    """Yields the records of a section, and refuses texts that no image could be saved with."""
+    for message in reader.messages(name):
+        if not has_valid_texts(message):
+            raise reader.place_of(name).corrupt(f"a text in {message.DESCRIPTOR.name} is not UTF-8")
+        yield message
+
+
 def _load_header(reader: ImageReader, namespace: Namespace) -> ImageHeader:
     info = cast("pb.NameSystemSection", next(reader.messages(sections.NS_INFO)))
     namespace.gen_stamp_v1 = GenStamp(info.genstampV1)
@@ -107,7 +115,7 @@ def _load_header(reader: ImageReader, namespace: Namespace) -> ImageHeader:
 
 
 def _load_erasure_coding(reader: ImageReader, namespace: Namespace) -> None:
-    for message in reader.messages(sections.ERASURE_CODING):
+    for message in _messages(reader, sections.ERASURE_CODING):
         for policy in cast("pb.ErasureCodingSection", message).policies:
             record = _ec_policy(policy, namespace, f"{reader.where} ({sections.ERASURE_CODING})")
             namespace.retained.ec_policies[record.name] = record
@@ -153,7 +161,7 @@ def _tolerate(repairs: Repairs, records: Records, problem: str, remedy: str) -> 
 
 def _load_secrets(reader: ImageReader, namespace: Namespace) -> None:
     retained = namespace.retained
-    for message in reader.messages(sections.SECRET_MANAGER):
+    for message in _messages(reader, sections.SECRET_MANAGER):
         if isinstance(message, pb.SecretManagerSection):
             retained.delegation_key_id = int32(message.currentId)
             retained.delegation_sequence_number = int32(message.tokenSequenceNumber)
@@ -180,7 +188,7 @@ def _load_secrets(reader: ImageReader, namespace: Namespace) -> None:
 
 def _load_cache(reader: ImageReader, namespace: Namespace, repairs: Repairs) -> None:
     retained = namespace.retained
-    for message in reader.messages(sections.CACHE_MANAGER):
+    for message in _messages(reader, sections.CACHE_MANAGER):
         if isinstance(message, pb.CacheManagerSection):
             retained.next_directive_id = message.nextDirectiveId
         elif isinstance(message, client_namenode.CachePoolInfoProto):
@@ -263,20 +271,20 @@ class _InodeLoader:
 
     def _restore_next(self, count: int) -> None:
         if self.count < self._namespace.sizes.columns_from:
-            for _ in range(count):
-                self._next()
-            return
-        from hdfsd.image.columns.load_inodes import restore_ordinary
+            left: Iterable[object] = range(count)
+        else:
+            from hdfsd.image.columns.load_inodes import restore_ordinary
 
-        for _ in restore_ordinary(
-            self._records, count, self._namespace, self.unpacker, self._last_id
-        ):
+            left = restore_ordinary(
+                self._records, count, self._namespace, self.unpacker, self._last_id
+            )
+        for _ in left:
+            if not self._records and not self._repairs.is_strict:
+                return
             self._next()
 
     def _next(self) -> None:
         records = self._records
-        if not records and not self._repairs.is_strict:
-            return
         inode = records.take(pb.INodeSection.INode)
         field, restore_inode = _RESTORE[inode.type]
         if not inode.HasField(field):

@@ -151,8 +151,25 @@ class SnapshotLoader:
     def diffs(self) -> None:
         """Loads the section SNAPSHOT_DIFF, which completes the snapshots."""
         records = self._reader.records(sections.SNAPSHOT_DIFF)
-        waiting = _WaitingFiles()
+        with _described(self._reader.place_of(sections.INODE_DIR)):
+            self._restorer.settle()
         while records:
+            waiting = _WaitingFiles()
+            try:
+                self._next_diffs(records, waiting)
+            finally:
+                # After an error, a damaged diff among the waiting ones is the likely cause.
+                self._add_files(records, waiting)
+        self._columns = None
+        has_diffs = sections.SNAPSHOT_DIFF in self._reader.sections
+        last = sections.SNAPSHOT_DIFF if has_diffs else sections.INODE_DIR
+        with _described(self._reader.place_of(last)):
+            self._restorer.finish()
+
+    def _next_diffs(self, records: Records, waiting: _WaitingFiles) -> None:
+        """Reads entries until a batch of files is waiting, or the section ends."""
+        size = self._namespace.sizes.batch_rows
+        while records and len(waiting.spans[0]) < size:
             entry = records.take(_Entry)
             if entry.type != _Entry.FILEDIFF:
                 found = [self._directory(records, entry.inodeId) for _ in range(entry.numOfDiff)]
@@ -160,22 +177,12 @@ class SnapshotLoader:
                     self._restorer.add_directory(entry.inodeId, found)
             elif not (self._columns and waiting.add(records, entry.inodeId, entry.numOfDiff)):
                 self._add_file(records, entry.inodeId, entry.numOfDiff)
-            elif len(waiting.spans[0]) >= self._namespace.sizes.batch_rows:
-                self._add_files(records, waiting)
-                waiting = _WaitingFiles()
-        self._add_files(records, waiting)
-        self._columns = None
-        if sections.SNAPSHOT_DIFF not in self._reader.sections:
-            records.where = f"{self._reader.where} ({sections.INODE_DIR})"
-        with _described(records):
-            self._restorer.finish()
 
     def _add_files(self, records: Records, files: _WaitingFiles) -> None:
         if self._columns is None or not files.counts:
             return
         end = records.next
-        with _described(records):
-            self._restorer.settle()
+        with _described(self._reader.place_of(sections.SNAPSHOT_DIFF)):
             done, left = self._columns.file_states(
                 records.data, files.spans, files.inode_ids, files.counts
             )

@@ -284,7 +284,7 @@ class SnapshotRestorer:
                 if place.inode in lost:
                     del lost[place.inode]
                     waiting.append(place.inode)
-        for row in lost:
+        for row in sorted(lost, key=ns.ids.__getitem__):
             has_states = self._rows.states.get(row) or row in self._rows.batched
             has_diffs = "has diffs, but " if has_states else ""
             problem = f"inode {ns.ids[row]} {has_diffs}is in no directory"

@@ -116,9 +116,13 @@ def _inodes(
 
 def _files_under_construction(namespace: Namespace) -> Iterator[bytes]:
     for inode_id, _ in namespace.leased_files():
+        try:
+            path = namespace.path_of(inode_id)
+        except UnicodeDecodeError:  # A loaded name may be any bytes. Loaders use only the id.
+            path = f"/.reserved/.inodes/{inode_id}"
         yield delimited(
             pb.FilesUnderConstructionSection.FileUnderConstructionEntry(
-                inodeId=inode_id, fullPath=namespace.path_of(inode_id)
+                inodeId=inode_id, fullPath=path
             )
         )
 

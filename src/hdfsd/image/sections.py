@@ -130,10 +130,11 @@ class Records:
             yield self._next_span()
 
     def skip(self, count: int) -> tuple[array[int], array[int]]:
-        """Passes over `count` records, or all that are left. Returns where their messages start
-        and end in `data`."""
+        """Passes over `count` records, or fewer if the section ends or a length is damaged.
+        Returns where their messages start and end in `data`."""
         starts, ends = array("q"), array("q")
         data, at, last = self.data, self._next, self._end
+        first = at
         for _ in range(count):
             if at + 2 > last:
                 break
@@ -144,14 +145,17 @@ class Records:
                 start += 1
                 if size > _TWO_BYTES_MAX:
                     self._next = at
-                    start, _ = self._next_span()
+                    try:
+                        start, _ = self._next_span()
+                    except CorruptData:
+                        break  # The cause may be in an earlier record, which is not parsed yet.
                     size = self._next - start
             at = start + size
             if at > last:
                 break
             starts.append(start)
             ends.append(at)
-        self._next = ends[-1] if ends else self._next
+        self._next = ends[-1] if ends else first
         return starts, ends
 
     def _next_span(self) -> tuple[int, int]:
@@ -257,6 +261,12 @@ class ImageReader:
         raw = whole.getvalue()
         return Records(raw, 0, len(raw), f"{self.where} ({name}, decompressed)")
 
+    def place_of(self, name: str) -> Records:
+        """Returns no records, at the start of a section. Errors that concern the whole section
+        get their place from the result."""
+        offset, _ = self.sections.get(name, (len(MAGIC), 0))
+        return Records(self.data, offset, offset, f"{self.where} ({name})")
+
     def decompressed(self, name: str) -> Iterator[bytes]:
         """Yields a compressed section in chunks of limited size. Raises CorruptData.
 
@@ -308,6 +318,17 @@ def _read_summary(data: bytes, where: str) -> tuple[pb.FileSummary, int]:
     summary = records.take(pb.FileSummary)
     records.finish()
     return summary, start
+
+
+def has_valid_texts(message: Message) -> bool:
+    """Returns whether all texts in a message are UTF-8. Protobuf returns the others as bytes."""
+    for field, value in message.ListFields():
+        for one in value if field.is_repeated else (value,):
+            if field.type == field.TYPE_STRING and isinstance(one, bytes):
+                return False
+            if field.message_type and not has_valid_texts(one):
+                return False
+    return True
 
 
 def _only(kind: type[Message]) -> Callable[[Records], Iterator[Message]]:

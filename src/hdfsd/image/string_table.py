@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from hdfsd.image import sections
 from hdfsd.image.packing import MASK_BITS, StringNumbers, StringTable
-from hdfsd.image.sections import ImageReader, delimited
+from hdfsd.image.sections import ImageReader, delimited, has_valid_texts
 from hdfsd.wire.messages import fsimage as pb
 
 
@@ -17,6 +17,8 @@ def read_strings(reader: ImageReader) -> StringTable:
         strings = StringTable(head.maskBits)
         for _ in range(head.numEntry):
             entry = records.take(pb.StringTableSection.Entry)
+            if not has_valid_texts(entry):
+                raise ValueError(f"string {entry.id:#x} is not UTF-8")
             strings.add(entry.id, entry.str)
     except ValueError as error:
         raise records.corrupt(str(error)) from error

@@ -141,15 +141,6 @@ def _varint(values: Numbers) -> tuple[Numbers, Positions]:
     return words | (_CONTINUED & (last - np.uint64(1))), sizes
 
 
-def compose(
-    before: Sequence[Part], texts: Sequence[bytes], after: Sequence[Part]
-) -> tuple[bytes, Positions]:
-    """Builds length-delimited messages, each from fields, a text and more fields. Returns the
-    joined messages and their sizes."""
-    parts = [*before, text(texts), *after]
-    return joined([*number(size_of(parts)), *parts])
-
-
 def joined(parts: Sequence[Part]) -> Text:
     """Puts the parts of each message together."""
     sizes = size_of(parts)

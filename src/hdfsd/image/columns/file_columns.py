@@ -176,5 +176,5 @@ class FileColumns(_InodeColumns):
             self.blocks.append((rows, sizes))
             self.size[rows] += sizes
             self.block_count[rows] += np.uint64(1)
-            block.good &= block.at == stops
+            block.good &= (block.at == stops) & (self.size[rows] >= sizes)  # A sum may wrap around.
             cursor.join(rows, block)

@@ -13,7 +13,7 @@ from typing import Any, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from hdfsd.base.errors import IllegalArgument
+from hdfsd.base.errors import CorruptData, IllegalArgument
 from hdfsd.erasure.layout import BUILT_IN, Layout, layout_of
 from hdfsd.image import sections
 from hdfsd.image.columns.file_columns import DirectoryColumns, FileColumns, Places
@@ -27,8 +27,8 @@ from hdfsd.wire.integers import int64, saturated
 from hdfsd.wire.messages import fsimage as pb
 
 _RECORD_BYTES_MIN = 5
-_BLOCK_BYTES_END = 1 << 40
-"""A file with a longer block is parsed by itself, because its space might overflow a column."""
+_BLOCK_BYTES_END, _REPLICATION_END = 1 << 40, 1 << 16
+"""A file with a larger value is parsed by itself, because its space might overflow a column."""
 Inode: TypeAlias = pb.INodeSection.INode
 Column: TypeAlias = NDArray[Any]
 _NUMBERS = (
@@ -76,29 +76,44 @@ class InodeBatches:
         self.layouts = _layouts(reader)
         """The erasure coding policies, by id."""
         self.records = reader.records(sections.INODE)
+        self.section = reader.place_of(sections.INODE)
+        """The place for errors that are not found in a single record."""
         self.count = self.records.take(pb.INodeSection).numInodes
         if self.count * _RECORD_BYTES_MIN > len(self.records.data):
             raise self.records.corrupt(f"the image is too short for {self.count} inodes")
 
     def __iter__(self) -> Iterator[InodeBatch]:
         """Yields the batches in the order of the image. This works only once."""
-        records = self.records
-        for done in range(0, self.count, size := self.sizes.decoded_inodes):
-            first = records.pos = records.next
-            starts, ends = records.skip(wanted := min(size, self.count - done))
-            if len(starts) < wanted:
-                raise records.corrupt(f"only {done + len(starts)} of {self.count} inodes are there")
-            with valid_values(records):
-                batch = self._batch(first, np.column_stack((starts, ends)))
+        records, size, done = self.records, self.sizes.decoded_inodes, 0
+        while done < self.count:
+            first = records.next
+            try:
+                batch = self._next_batch(done, min(size, self.count - done))
+            except CorruptData:
+                if size == 1:
+                    raise
+                records.seek(first)
+                size = 1  # The error then has the offset of the damaged record.
+                continue
+            done += len(batch.positions)
             yield batch
         records.finish()
 
+    def _next_batch(self, done: int, count: int) -> InodeBatch:
+        records = self.records
+        first = records.pos = records.next
+        starts, ends = records.skip(count)
+        if len(starts) < count:
+            raise records.corrupt(f"only {done + len(starts)} of {self.count} inodes are there")
+        with valid_values(records):
+            batch = self._batch(first, np.column_stack((starts, ends)))
+            for permission in np.unique(batch.columns["permission"].view(np.uint64)).tolist():
+                self.owners(permission)
+        return batch
+
     def owners(self, permission: int) -> tuple[str, str]:
         """Returns the user and the group in a packed permission."""
-        user, group, _ = self.strings.permission(permission)
-        if not (isinstance(user, str) and isinstance(group, str)):
-            raise TypeError("the name of an owner or group is not UTF-8")
-        return user, group
+        return self.strings.permission(permission)[:2]
 
     def space_of(self, lengths: Iterable[int], replication: int, ec_policy: int) -> int:
         """Returns the bytes on the disks for blocks or block groups of these lengths, but at most
@@ -141,6 +156,7 @@ class InodeBatches:
 
     def _files(self, data: bytes, places: Places) -> tuple[Column, Mapping[str, Column]]:
         files = FileColumns(data, places, 0, self.sizes)
+        files.fits &= files.replication < _REPLICATION_END
         for rows, lengths in files.blocks:
             files.fits[rows] &= lengths < _BLOCK_BYTES_END
         policies = np.where(files.fits, files.ec_policy, 0)

@@ -60,7 +60,7 @@ def _restore_columns(
         return range(len(starts))
     try:
         columns = columns_of(data, found, names, unpacker)
-    except (KeyError, DecodeError):
+    except (KeyError, ValueError, DecodeError):
         return range(len(starts))
     if not inode_columns.restore(namespace, columns):
         return range(len(starts))
@@ -75,7 +75,8 @@ def columns_of(
     data: bytes, found: PlainInodes, names: list[bytes], unpacker: InodeUnpacker
 ) -> InodeColumns:
     """Converts decoded inodes to columns. Raises KeyError for an unknown policy or a name that is
-    not in the string table, and DecodeError for damaged ACLs and xattrs."""
+    not in the string table, ValueError for an invalid replication, and DecodeError for damaged ACLs
+    and xattrs."""
     used = found.kinds != FREE
     used_blocks = used[found.block_owners]
     keys, xattrs = _xattrs(data, found, unpacker)

@@ -13,6 +13,7 @@ from contextlib import suppress
 import numpy as np
 from numpy.typing import NDArray
 
+from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import ROOT_INODE_ID
 from hdfsd.image import sections
 from hdfsd.image.columns.inode_batches import Inode, InodeBatch, InodeBatches, valid_values
@@ -56,7 +57,7 @@ class InodeTable:
         names: dict[int, bytes] = {}
         done = 0
         for batch in self.batches:
-            with valid_values(self.batches.records):
+            with valid_values(self.batches.section):
                 self._add(batch, slice(done, done := done + len(batch.positions)), now_ms)
                 self._add_directories(batch, names)
             progress(done, count)
@@ -68,7 +69,7 @@ class InodeTable:
         self._entry_positions = np.full(len(self.names), -1, np.int64)
         self.parents: Indexes = np.full(count, len(self.names), np.int32)
         """The index of the directory that lists each inode, or `tree.outside`."""
-        with valid_values(self._entries):
+        with valid_values(reader.place_of(sections.INODE_DIR)):
             self.tree = self._tree(is_each_listed_once=self._read_children())
 
     def _add(self, batch: InodeBatch, rows: slice, now_ms: int) -> None:
@@ -117,7 +118,7 @@ class InodeTable:
         ):
             column[:] = column[order]
         if len(twice := self.ids[1:][self.ids[1:] == self.ids[:-1]]):
-            raise self.batches.records.corrupt(f"inode {twice[0]} occurs twice")
+            raise self.batches.section.corrupt(f"inode {twice[0]} occurs twice")
 
     def _tree(self, *, is_each_listed_once: bool) -> DirectoryTree:
         root, outside = int(self.indexes_of([ROOT_INODE_ID])[0]), np.int32(len(self.names))
@@ -146,24 +147,39 @@ class InodeTable:
 
     def _read_children(self) -> bool:
         """Sets the parents. Returns False if an inode is listed twice, or the root at all."""
-        records = self._entries
-        listed = 0
+        records, size, listed = self._entries, self.reader.sizes.usage_children, 0
         while records:
-            parents, positions, counts, children = [], [], [], array("q")
-            while records and len(children) < self.reader.sizes.usage_children:
-                entry = records.take(pb.INodeDirectorySection.DirEntry)
-                before = len(children)
-                children.fromlist(self._child_ids(entry))
-                parents.append(entry.parent)
-                positions.append(records.pos)
-                counts.append(len(children) - before)
-            indexes = self.indexes_of(parents)
-            self._entry_positions[indexes] = positions
-            self.parents[self.rows_of(children)] = np.repeat(indexes, counts)
-            listed += len(children)
+            first = records.next
+            try:
+                with valid_values(records):
+                    listed += self._read_entries(size)
+            except CorruptData:
+                if not size:
+                    raise
+                records.seek(first)
+                size = 0  # The error then has the offset of the damaged entry.
         has_parent = self.parents != len(self.names)
         is_root_listed = has_parent[self.rows_of([ROOT_INODE_ID])[0]]
         return not is_root_listed and listed == int(np.count_nonzero(has_parent))
+
+    def _read_entries(self, size: int) -> int:
+        """Reads at least one entry, and more until they have `size` children. Returns the number
+        of children."""
+        records = self._entries
+        parents, positions, counts, children = [], [], [], array("q")
+        while records:
+            entry = records.take(pb.INodeDirectorySection.DirEntry)
+            before = len(children)
+            children.fromlist(self._child_ids(entry))
+            parents.append(entry.parent)
+            positions.append(records.pos)
+            counts.append(len(children) - before)
+            if len(children) >= size:
+                break
+        indexes = self.indexes_of(parents)
+        self._entry_positions[indexes] = positions
+        self.parents[self.rows_of(children)] = np.repeat(indexes, counts)
+        return len(children)
 
     def _child_ids(self, entry: pb.INodeDirectorySection.DirEntry) -> list[int]:
         return entry.children[:] + [self.references[at].referredId for at in entry.refChildren]

@@ -33,6 +33,7 @@ def report(usage: Usage, top: int, limit: int) -> Row:
         for path, sizes in usage.by_snapshot(top).items()
     ]
     ages = usage.by_age(top)
+    quotas = sorted(_full_quotas(usage, below), key=lambda row: (-row["share"], row["path"]))
     return {
         "total": _directory(usage, top),
         "small_bytes": usage.small_bytes,
@@ -46,7 +47,7 @@ def report(usage: Usage, top: int, limit: int) -> Row:
         "unused": directories(usage.ages[-1]),
         "snapshots": largest(snapshots, limit),
         "trash": [_directory(usage, one) for one in _trash(usage, below, limit)],
-        "quotas": sorted(_full_quotas(usage, below), key=lambda row: -row["share"])[:limit],
+        "quotas": quotas[:limit],
     }
 
 
@@ -65,7 +66,8 @@ def _directory(usage: Usage, directory: int) -> Row:
 
 def owners_of(usage: Usage, top: int) -> list[Row]:
     sizes = usage.by_owner(top)
-    rows = ({"owner": name, **values_at(sizes, at)} for name, at in usage.table.owner_names.items())
+    owners = sorted(usage.table.owner_names.items())
+    rows = ({"owner": name, **values_at(sizes, at)} for name, at in owners)
     return [row for row in rows if row["files"]]
 
 

@@ -13,6 +13,7 @@ from hdfsd.base.errors import CorruptData, FileNotFound
 from hdfsd.base.ids import ROOT_INODE_ID
 from hdfsd.editlog.ops import XAttr
 from hdfsd.image import sections
+from hdfsd.image.columns.inode_batches import valid_values
 from hdfsd.image.sections import ImageReader
 from hdfsd.image.string_table import read_strings
 from hdfsd.image.viewer.inode_numbers import MemoryColumn, Table
@@ -34,6 +35,7 @@ class ImageBrowser:
     def __init__(self, reader: ImageReader) -> None:
         """Indexes the image. Raises CorruptData."""
         self._reader = reader
+        self._section = reader.place_of(sections.INODE)
         self._strings = read_strings(reader)
         self._referred = referred_ids(reader)
         self._inodes = inode_places(reader)
@@ -58,12 +60,14 @@ class ImageBrowser:
         """Returns the counts and sizes of everything below a path."""
         top = self._find(path)
         directories = files = length = space = 0
-        waiting = [top]
+        waiting, seen = [top], set[int]()
         while waiting:
             inode = waiting.pop()
             if inode.type == _INODE.DIRECTORY:
-                directories += 1
-                waiting += self._children(inode.id)
+                if inode.id not in seen:  # A damaged image may have a directory inside itself.
+                    seen.add(inode.id)
+                    directories += 1
+                    waiting += self._children(inode.id)
                 continue
             files += 1
             size = _length(inode)
@@ -82,8 +86,9 @@ class ImageBrowser:
     def acl(self, path: str) -> Json:
         inode = self._find(path)
         content = _content(inode)
-        user, group, mode = self._strings.permission(content.permission)
-        entries = () if inode.type == _INODE.SYMLINK else self._strings.acl(content.acl)
+        with valid_values(self._section):
+            user, group, mode = self._strings.permission(content.permission)
+            entries = () if inode.type == _INODE.SYMLINK else self._strings.acl(content.acl)
         return {
             "entries": [entry_text(entry) for entry in entries],
             "group": group,
@@ -96,7 +101,8 @@ class ImageBrowser:
         inode = self._find(path)
         if inode.type == _INODE.SYMLINK:
             return ()
-        return self._strings.xattrs(_content(inode).xAttrs)
+        with valid_values(self._section):
+            return self._strings.xattrs(_content(inode).xAttrs)
 
     def _find(self, path: str) -> Inode:
         inode = self._inode(ROOT_INODE_ID)
@@ -132,7 +138,8 @@ class ImageBrowser:
 
     def _status(self, inode: Inode, suffix: str) -> Json:
         content = _content(inode)
-        user, group, mode = self._strings.permission(content.permission)
+        with valid_values(self._section):
+            user, group, mode = self._strings.permission(content.permission)
         shown: Json = {
             "accessTime": 0,
             "blockSize": 0,

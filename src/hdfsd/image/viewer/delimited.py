@@ -7,6 +7,7 @@ Inodes that only snapshots contain have no path, and are left out.
 from __future__ import annotations
 
 import re
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice
@@ -14,6 +15,7 @@ from itertools import islice
 import numpy as np
 
 from hdfsd.base.control_characters import CONTROL
+from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import ROOT_INODE_ID
 from hdfsd.editlog.ops import XATTR_SYSTEM, XAttr
 from hdfsd.image import sections
@@ -108,15 +110,33 @@ class DelimitedText:
         records = self._reader.records(sections.INODE)
         count = records.take(pb.INodeSection).numInodes
         start, stop = (count * number // parts for number in (part, part + 1))
+        deque(islice(records.spans(), start), maxlen=0)
         # The last part ends with the section, whatever the head says.
-        spans = islice(records.spans(), start, None if part == parts - 1 else stop)
+        spans = islice(records.spans(), None if part == parts - 1 else stop - start)
+        first = records.next
         while batch := list(islice(spans, self._sizes.viewer_inodes)):
             try:
-                yield from _joined(self._batch(records, batch), self._sizes.viewer_lines)
-            except (KeyError, ValueError, IndexError) as error:
-                raise records.corrupt(
-                    f"an inode has an invalid value ({type(error).__name__}: {error})"
-                ) from error
+                yield from self._checked_batch(records, batch)
+            except CorruptData as error:
+                records.seek(first)
+                raise next(self._single_errors(records, len(batch)), error) from error.__cause__
+            first = records.next
+
+    def _single_errors(self, records: Records, count: int) -> Iterator[CorruptData]:
+        """Formats the next records one by one, so that each error has the offset of its record."""
+        for span in islice(records.spans(), count):
+            try:
+                list(self._checked_batch(records, [span]))
+            except CorruptData as error:
+                yield error
+
+    def _checked_batch(self, records: Records, spans: list[tuple[int, int]]) -> Iterator[str]:
+        try:
+            yield from _joined(self._batch(records, spans), self._sizes.viewer_lines)
+        except (KeyError, ValueError, IndexError) as error:
+            raise records.corrupt(
+                f"an inode has an invalid value ({type(error).__name__}: {error})"
+            ) from error
 
     def _batch(self, records: Records, spans: list[tuple[int, int]]) -> Iterator[str]:
         base = spans[0][0]

@@ -82,12 +82,12 @@ class Table:
 
     def find_all(self, keys: Sequence[int] | Numbers) -> list[int]:
         """Returns the value of each key, with 0 for missing keys."""
-        if not len(self.keys):
-            return [0] * len(keys)
-        wanted = np.asarray(keys, dtype=np.uint64)
+        wanted, values = np.asarray(keys, dtype=np.uint64), np.zeros(len(keys), np.uint64)
         at = self.keys.searchsorted(wanted)
-        at[at == len(self.keys)] = 0
-        found: list[int] = np.where(self.keys[at] == wanted, self.values[at], 0).tolist()
+        inside = np.flatnonzero(at < len(self))
+        at = at[inside]
+        values[inside] = np.where(self.keys[at] == wanted[inside], self.values[at], 0)
+        found: list[int] = values.tolist()
         return found
 
     def __len__(self) -> int:

@@ -25,14 +25,15 @@ def all_inodes(records: Records) -> Iterator[tuple[int, int, bool]]:
     the section INODE. It is fast because it reads no more than that."""
     data = records.data
     for start, end in records.spans():
-        head = data[start : start + 13]
-        if len(head) == 13 and head[0] == _TYPE and head[2] == _ID and end - start > 13:
-            inode_id = shift = 0
+        head = data[start : start + 12]  # A longer id might not fit into 64 bits.
+        inode_id, shift, byte = 0, 0, 0x80
+        if end - start > 13 and head[0] == _TYPE and head[2] == _ID:
             for byte in head[3:]:
                 inode_id |= (byte & 0x7F) << shift
                 shift += 7
                 if byte < 0x80:
                     break
+        if byte < 0x80:
             yield inode_id, records.pos, head[1] == _DIRECTORY
         else:
             inode = records.parse(pb.INodeSection.INode, start, end)

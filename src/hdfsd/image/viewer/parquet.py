@@ -57,7 +57,7 @@ def write(batches: InodeBatches, paths: InodePaths, target: BinaryIO) -> None:
     with pq.ParquetWriter(target, SCHEMA, compression="zstd") as writer:
         waiting: list[pa.RecordBatch] = []
         for batch in batches:
-            with valid_values(batches.records):
+            with valid_values(batches.section):
                 for part in _parts(batches, batch, paths):
                     waiting.append(part)
                     if sum(one.nbytes for one in waiting) >= batches.sizes.parquet_group_bytes:
