@@ -17,7 +17,7 @@ from hdfsd.namespace.apply import apply, free_next
 from hdfsd.namespace.state import removal
 from hdfsd.namespace.state.containing_snapshots import is_in_snapshot
 from hdfsd.namespace.state.effects import BlocksRemoved
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, ROOT, Permission
+from hdfsd.namespace.state.inode import DIRECTORY, FILE, ROOT, SYMLINK, Permission
 from hdfsd.namespace.state.snapshot import CURRENT
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import fsimage as pb
@@ -121,7 +121,7 @@ class Records:
     ) -> tuple[int, tuple[tuple[int, int], ...]]:
         inode = self.inodes[inode_id]
         mode = inode.file.permission or inode.directory.permission or inode.symlink.permission
-        blocks, left = inode.file.blocks, 1 << 62
+        blocks, left = inode.file.blocks, 1 << 64
         for diff, _ in self.diffs.get(inode_id, ()):
             if diff.snapshotId >= snapshot_id:
                 mode = diff.snapshotCopy.permission or mode
@@ -183,7 +183,7 @@ def check_goes_on(ns: Namespace, dice: random.Random, changes: int = 2) -> None:
         assert view_of(loaded(data)) == before == Records(data).view()
         if not ns.snapshots.count:
             return
-        effects = [e for _ in range(changes) for e in apply(ns, _random_change(ns, dice))]
+        effects = [e for _ in range(changes) for e in apply(ns, random_change(ns, dice))]
         directories = ns.snapshots.directories
         row, gone = dice.choice([(r, one) for r in directories for one in directories[r].snapshots])
         effects += apply(ns, ops.DeleteSnapshotOp(ns.path_of_row(row), gone.name, 1))
@@ -201,7 +201,7 @@ def _block_ids(view: View) -> set[int]:
     return {block_id for _, _, blocks in view.values() for block_id, _ in blocks}
 
 
-def _random_change(ns: Namespace, dice: random.Random) -> ops.EditOp:
+def random_change(ns: Namespace, dice: random.Random) -> ops.EditOp:
     rows = list(ns.subtree(ROOT))
     row, kind = dice.choice(rows), dice.randrange(8)
     directory = dice.choice([one for one in rows if ns.kinds[one] == DIRECTORY])
@@ -213,7 +213,8 @@ def _random_change(ns: Namespace, dice: random.Random) -> ops.EditOp:
         return ops.CreateSnapshotOp(ns.path_of_row(root), name, 1)
     if kind == 1:
         return ops.MkdirOp(ns.last_inode_id + 1, target, 1, 1, OWNER)
-    if kind == 2 or below & ns.snapshots.directories.keys():
+    # An image has only the last state of a symlink, and clients can't change its mode.
+    if (kind == 2 and ns.kinds[row] != SYMLINK) or below & ns.snapshots.directories.keys():
         return ops.SetPermissionsOp(path, dice.randrange(0o1000))
     if kind == 3 or directory in below:
         return ops.DeleteOp(path, 1)

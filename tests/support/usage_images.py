@@ -2,20 +2,31 @@
 
 from __future__ import annotations
 
+import numpy as np
+
 from hdfsd.base.ids import Block, BlockId, GenStamp, TxId
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader, ImageReader
 from hdfsd.image.usage.inode_table import DAY_MS, InodeTable
-from hdfsd.image.usage.totals import Usage
+from hdfsd.image.usage.totals import SIZES, Usage
 from hdfsd.namespace.apply import apply
+from hdfsd.namespace.query import status
 from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
+from hdfsd.wire.integers import INT64_MAX, saturated
+from tests.support.steps import finished
 
 NOW_MS = 1_790_000_000_000
 SMALL_BYTES = 100
 BLOCK_BYTES = 1 << 27
+FIELDS = {
+    "files": "fileCount",
+    "directories": "directoryCount",
+    "bytes": "length",
+    "disk_bytes": "spaceConsumed",
+}
 
 
 def image_of(ns: Namespace, txid: int = 9) -> bytes:
@@ -28,6 +39,29 @@ def table_of(data: bytes) -> InodeTable:
 
 def usage_of(data: bytes) -> Usage:
     return Usage(ImageReader(data, "image"), NOW_MS, SMALL_BYTES, lambda done, total: None)
+
+
+def check_totals(usage: Usage, ns: Namespace) -> None:
+    """Compares the totals of every directory with its content summary."""
+    current = np.flatnonzero(usage.tree.is_current).tolist()
+    for directory in current:
+        path = usage.path(directory)
+        summary = finished(status.content_summary(ns, None, path))
+        for name, field in FIELDS.items():
+            assert usage.columns[name][directory] == getattr(summary, field), (path, name)
+            kept = getattr(summary, f"snapshot{field[0].upper()}{field[1:]}")
+            assert usage.columns[f"snapshot_{name}"][directory] == kept, (path, name)
+        owners, ages = usage.by_owner(directory), usage.by_age(directory)
+        for name in SIZES:
+            total = usage.columns[name][directory]
+            assert saturated(sum(owners[name].tolist())) == total
+            if name != "disk_bytes" and total < INT64_MAX:
+                assert ages[name].sum() == total - usage.columns[f"snapshot_{name}"][directory]
+        assert usage.find(path) == directory
+    root = usage.tree.root
+    in_snapshots = sum(space for _, _, space in usage.by_snapshot(root).values())
+    current_space = sum(usage.by_age(root)["disk_bytes"].tolist())
+    assert saturated(current_space + in_snapshots) == usage.columns["disk_bytes"][root]
 
 
 class Planted:

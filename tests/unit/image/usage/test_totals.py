@@ -14,48 +14,20 @@ from hdfsd.base.errors import CorruptData, FileNotFound, NotBuilt, PathIsNotDire
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.image.load import load
 from hdfsd.image.usage.report import report, tree_of
-from hdfsd.image.usage.totals import SIZES
-from hdfsd.namespace.query import status
 from hdfsd.namespace.state import usage as quota_usage
 from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from tests.support.random_features import FeatureWalk
 from tests.support.random_snapshots import Walk
 from tests.support.steps import finished
-from tests.support.usage_images import Planted, image_of, usage_of
+from tests.support.usage_images import Planted, check_totals, image_of, usage_of
 
 GOLDEN = Path(__file__).resolve().parents[3] / "golden/data"
 IMAGES = sorted(path for path in GOLDEN.glob("fsimage_*") if not path.suffix)
-FIELDS = {
-    "files": "fileCount",
-    "directories": "directoryCount",
-    "bytes": "length",
-    "disk_bytes": "spaceConsumed",
-}
 
 
 def check(data: bytes, ns: Namespace) -> None:
-    usage = usage_of(data)
-    current = np.flatnonzero(usage.tree.is_current).tolist()
-    for directory in current:
-        path = usage.path(directory)
-        summary = finished(status.content_summary(ns, None, path))
-        for name, field in FIELDS.items():
-            assert usage.columns[name][directory] == getattr(summary, field), (path, name)
-            kept = getattr(summary, f"snapshot{field[0].upper()}{field[1:]}")
-            assert usage.columns[f"snapshot_{name}"][directory] == kept, (path, name)
-        owners, ages = usage.by_owner(directory), usage.by_age(directory)
-        for name in SIZES:
-            total = usage.columns[name][directory]
-            assert owners[name].sum() == total
-            if name != "disk_bytes":
-                assert ages[name].sum() == total - usage.columns[f"snapshot_{name}"][directory]
-        assert usage.find(path) == directory
-    root = usage.tree.root
-    in_snapshots = sum(space for _, _, space in usage.by_snapshot(root).values())
-    assert (
-        usage.by_age(root)["disk_bytes"].sum() + in_snapshots == usage.columns["disk_bytes"][root]
-    )
+    check_totals(usage_of(data), ns)
 
 
 @pytest.mark.parametrize("seed", [*range(20), 346])

@@ -1,0 +1,94 @@
+"""Saves and loads with drawn sizes, and compares with the rules for single records."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from hdfsd.base.ids import TxId
+from hdfsd.blocks.manager import BlockManager
+from hdfsd.config.sizes import ORDINARY, Sizes
+from hdfsd.image import sections
+from hdfsd.image.columns import save as earlier_releases
+from hdfsd.image.load import load
+from hdfsd.image.repairs import Repaired
+from hdfsd.image.save import save
+from hdfsd.image.saved_snapshots import all_rows
+from hdfsd.image.sections import ImageHeader, ImageReader
+from hdfsd.image.viewer.decompression import plain
+from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namespace.apply import free_next
+from hdfsd.namespace.state import removal
+from hdfsd.namespace.state.inode import DIRECTORY, Permission
+from hdfsd.namespace.state.tree import Namespace
+from hdfsd.sim.drawn_sizes import draw_sizes
+from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.sim.restart_checks import state_differences
+from tests.campaigns.images.namespaces import Sample
+from tests.support.fakes.small_namenode import INFO, settings
+from tests.support.usage_from_scratch import check_usage
+
+HEADER = ImageHeader(7, TxId(55))
+SINGLE_RECORDS = ORDINARY.without_batches()
+CODECS = (sections.NO_CODEC, sections.NO_CODEC, *sections.ZLIB_WINDOW)
+_SETTINGS = settings()
+
+
+def batch_sizes(dice: SimDice) -> Sizes:
+    """Draws sizes that mostly take the batch paths. Batches of single rows are rare, because they
+    are slow and can't mix different rows."""
+    sizes = draw_sizes(dice)
+    if dice.chance(0.8):
+        names = ("batch_rows", "loaded_inodes_step", "decoded_inodes", "viewer_inodes")
+        longer = {name: max(getattr(sizes, name), dice.pick((7, 20, 100))) for name in names}
+        sizes = replace(sizes, columns_from=1, **longer)
+    return sizes
+
+
+def saved(ns: Namespace, sizes: Sizes, codec: str = sections.NO_CODEC) -> bytes:
+    ns.limits = replace(ns.limits, sizes=sizes)
+    return b"".join(save(ns, HEADER, codec))
+
+
+def loaded(image: bytes, sizes: Sizes, repaired: Repaired | None = None) -> Namespace:
+    ns = Namespace(replace(_SETTINGS.limits, sizes=sizes), Permission("", "", 0), 0)
+    load(image, ns, "image", repaired)
+    return ns
+
+
+def started(ns: Namespace) -> NameNodeState:
+    """Returns the state of a NameNode that starts with this namespace."""
+    blocks = BlockManager(_SETTINGS.with_sizes(ns.sizes).blocks, SimDice("blocks"), INFO)
+    state = NameNodeState(
+        info=INFO, namespace=ns, blocks=blocks, applied_txid=HEADER.txid, retry_life_ms=1
+    )
+    list(state.load_blocks_in_steps())
+    return state
+
+
+def check_round_trip(sample: Sample, dice: SimDice) -> None:
+    ns, codec = sample.ns, dice.pick(CODECS)
+    image = saved(ns, batch_sizes(dice), codec)
+    while removal.is_waiting(ns):
+        free_next(ns)
+    expected = saved(ns, SINGLE_RECORDS)
+    reader = ImageReader(image, "image", sizes=draw_sizes(dice))
+    assert (b"".join(plain(reader)) if codec else image) == expected, "sizes change the image"
+    running = started(ns)
+    restored = loaded(dice.pick((image, image, sample.image)), batch_sizes(dice))
+    assert not (differences := state_differences(running, started(restored))), differences
+    check_usage(restored)
+    assert saved(restored, batch_sizes(dice)) == saved(
+        loaded(expected, SINGLE_RECORDS), SINGLE_RECORDS
+    )
+    _check_rows_for_earlier_releases(restored)
+
+
+def _check_rows_for_earlier_releases(ns: Namespace) -> None:
+    """An earlier release that was upgraded while it runs must still save every inode."""
+    rows = list(all_rows(ns))
+    assert [row for batch in earlier_releases.saved_rows(ns) for row in batch] == rows
+    assert list(earlier_releases.InodeEncoder(ns, None, b"%d".__mod__).records()) == [
+        b"%d" % row for row in rows
+    ]
+    directories = [row for row in rows if ns.kinds[row] == DIRECTORY]
+    assert list(earlier_releases.saved_directories(ns)) == directories
