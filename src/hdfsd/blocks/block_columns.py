@@ -31,8 +31,6 @@ class BlockColumns:
 def add(manager: BlockManager, columns: BlockColumns) -> None:
     """Adds blocks without replicas; call it before DataNodes report. Raises InvariantBroken when an
     id is already there."""
-    if not len(columns.ids):
-        return
     blocks = manager.blocks
     rows = blocks.add_rows(
         columns.ids.tobytes(),
@@ -48,14 +46,12 @@ def add(manager: BlockManager, columns: BlockColumns) -> None:
 def add_groups(manager: BlockManager, columns: BlockColumns, layout: Layout) -> None:
     """Works like `add` for block groups of one layout, and ignores their replications."""
     ids, blocks = columns.ids, manager.blocks
-    if not len(ids):
-        return
     target = blocks.columns()
     ensure("B1", not (ids % UNITS_MAX).any(), "a block group has the id of a unit")
     is_new = not target.random_ids or target.random_ids.keys().isdisjoint(ids.tolist())
     ensure("B1", is_new, "a block group has the id of a block")
     rows = blocks.add_empty_groups(layout, len(ids))
-    values, own = target.values, slice(-len(ids), None)
+    values, own = target.values, slice(len(target.values.ids) - len(ids), None)
     np.asarray(values.ids)[own] = ids
     np.asarray(values.lengths)[own] = columns.lengths
     np.asarray(values.inodes)[own] = columns.inodes
@@ -67,7 +63,7 @@ def add_groups(manager: BlockManager, columns: BlockColumns, layout: Layout) -> 
     _index(blocks.groups, ids >> 4 & GROUP_KEY_MASK, rows)
     for at in np.flatnonzero(columns.lengths <= 0).tolist():
         blocks.set_block(rows[at], blocks.block(rows[at]))  # An empty group is safe at once.
-    manager.reconciler.group_id_seen = max(manager.reconciler.group_id_seen, int(ids.max()))
+    manager.reconciler.group_id_seen = int(ids.max(initial=manager.reconciler.group_id_seen))
     _note_newest(manager, columns)
 
 
@@ -80,5 +76,9 @@ def _index(index: IdIndex, keys: NDArray[np.int64], rows: range) -> None:
 
 
 def _note_newest(manager: BlockManager, columns: BlockColumns) -> None:
-    newest = BlockId(int(columns.ids.max())), 0, GenStamp(int(columns.stamps.max()))
+    newest = (
+        BlockId(int(columns.ids.max(initial=0))),
+        0,
+        GenStamp(int(columns.stamps.max(initial=0))),
+    )
     manager.edits.note_block(Block(*newest))

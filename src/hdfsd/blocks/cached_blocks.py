@@ -153,8 +153,10 @@ class CachedBlocks:
         # A DataNode releases a block by itself when it is written again or deleted, but its last
         # report may still name it.
         needed = replication if row != NO_ROW and self._map.is_complete(row) else 0
-        if len(block.cached) >= needed:
-            for node in list(block.to_cache):
+        for node in list(block.to_cache):
+            if len(block.cached) >= needed or all(
+                storage.node is not node for storage in self._map.good_holders(row)
+            ):
                 self._cancel(block_id, node, caching=True)
         kept = len(block.cached) - len(block.to_uncache)
         for node in list(block.to_uncache)[: max(0, needed - kept)]:

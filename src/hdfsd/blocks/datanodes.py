@@ -71,6 +71,7 @@ class Storage:
         "deleted_replicas",
         "dfs_used",
         "failed",
+        "has_skipped_report",
         "heartbeat_since_failover",
         "index",
         "mount",
@@ -101,6 +102,9 @@ class Storage:
         """Replicas of deleted blocks and outdated replicas, which were found while this NameNode
         gave no commands. If no other NameNode has deleted them, this one will."""
         self.report_count = 0
+        self.has_skipped_report = False
+        """Whether its last full report was ignored, because it counted as failed. That report may
+        have overtaken the heartbeat that announces its return."""
         self.contents_stale = True
         """Whether there has been no full report since this NameNode became active (P5). The
         previous active NameNode may have had replicas on this storage deleted already
@@ -147,7 +151,7 @@ class Storage:
 
     def reported(self) -> None:
         """Call this after a full report was processed completely."""
-        if self.heartbeat_since_failover and (self.scan is None or self.scan.is_fresh):
+        if self.scan.is_fresh if self.scan is not None else self.heartbeat_since_failover:
             self.contents_stale = False
         self.scan = None
         self.report_count += 1
@@ -509,7 +513,7 @@ class DataNodeRegistry:
         node.last_update_ms = node.scheduled_rolled_ms = now_ms
         for storage in node.storages.values():
             # Its contents may have changed meanwhile (DatanodeDescriptor.updateRegInfo).
-            storage.report_count, storage.scan = 0, None
+            storage.report_count, storage.scan, storage.has_skipped_report = 0, None, False
         for name in dict.fromkeys((node.ip, node.host)):
             self._by_host.setdefault(name, []).append(node)
         self.node_changed(node)
@@ -647,6 +651,8 @@ class DataNodeRegistry:
             storage = self.storage(node, _storage_of(report))
             storage.update(report, is_lifeline=is_lifeline)
             reported.add(storage.storage_id)
+            # Registering again is the only command that makes a DataNode send a full report.
+            node.must_register |= storage.has_skipped_report and not storage.failed
         for storage_id, storage in node.storages.items():
             if storage_id not in reported:
                 storage.failed = True

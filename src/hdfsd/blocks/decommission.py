@@ -144,6 +144,10 @@ class Decommission:
             self._start_maintenance(node)
         self._end_check(node)
 
+    def replaced(self, node: DataNode) -> None:
+        """Call this when another DataNode has taken the node's address, and so its list entries."""
+        self._waiting.pop(node, None)
+
     def check_again(self) -> None:
         """Call this when the NameNode becomes active. As a standby it may have decommissioned
         DataNodes without having the newest edits, so the live ones are checked once more."""
@@ -347,6 +351,12 @@ class Decommission:
         if not node.alive:
             lacking = self._redundancy.needed.count - self._redundancy.needed.misplaced_count
             return not lacking and not self._redundancy.pending.count
+        if node.admin_state == _States.DECOMMISSION_INPROGRESS and self._redundancy.populating:
+            # The node may have reported its newest replicas only to the previous active NameNode.
+            for storage in node.storages.values():
+                if not storage.failed:
+                    storage.want_report_if_stale()
+            return node.has_reported_since_failover
         return node.has_reported
 
     def _check_block(self, node: DataNode, block_id: BlockId, leaving: Leaving) -> None:

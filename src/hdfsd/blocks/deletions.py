@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import numpy as np
 from numpy.typing import NDArray
 
@@ -16,7 +14,6 @@ from hdfsd.blocks.packed_deletions import (
     Records,
     join,
     pack,
-    unpack,
 )
 from hdfsd.config.sizes import ORDINARY, Sizes
 
@@ -110,9 +107,6 @@ class Deletions:
     def absorb(self, others: PagedDict[Deletion]) -> None:
         """Moves all entries of `others` here and leaves `others` empty."""
         self._next.absorb(others)
-
-    def take(self, limit: int) -> Iterator[tuple[BlockId, Deletion]]:
-        return iter(unpack(self.take_records(limit)))
 
     def take_records(self, limit: int) -> Records:
         """Removes and returns the next entries. Half of them are postponed deletions, or more

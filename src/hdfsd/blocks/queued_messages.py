@@ -74,7 +74,10 @@ class QueuedMessages:
     def add(self, storage: Storage, block: Block, state: int | None) -> None:
         if self._is_closed:
             return
-        self.drop(storage, block.block_id)
+        if state is None:
+            self.drop(storage, block.block_id)
+        else:
+            self.supersede(storage, block.block_id)
         messages = self._by_block.setdefault(block.block_id, {})
         self.last_number += 1
         message = QueuedMessage(storage, block, state, self.last_number)
@@ -97,6 +100,14 @@ class QueuedMessages:
                 self.unit_bytes -= message.size_bytes
             if not messages:
                 del self._by_block[block_id]
+
+    def supersede(self, storage: Storage, block_id: BlockId) -> None:
+        """Works like `drop` for a message that the storage has a replica. A DataNode has only one,
+        so it is no longer on the volumes that earlier messages name."""
+        if (messages := self._by_block.get(block_id)) is not None:
+            for one in [one for one in messages.values() if one.storage.node is storage.node]:
+                if one.storage is storage or one.state is not None:
+                    self.drop(one.storage, block_id)
 
     def drop_up_to(self, number: int, storage: Storage) -> Iterator[None]:
         """Drops the storage's messages up to this number. Yields after each block (P7)."""

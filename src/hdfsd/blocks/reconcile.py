@@ -111,7 +111,7 @@ class Reconciler:
         if bad is not None and self.standby:
             self.queued_messages.add(storage, block, state)
             return
-        self.queued_messages.drop(storage, block.block_id)
+        self.queued_messages.supersede(storage, block.block_id)
         storage.deleted_replicas.discard(block.block_id)
         storage.node.invalidate.stop_awaiting(block.block_id)
         if bad is not None:
@@ -397,8 +397,11 @@ class Reconciler:
 
     def mark_unfinished_units(self, *, is_active: bool) -> None:
         """Marks units of block groups as corrupt if their writers have left them unfinished for too
-        long."""
-        for row, storage in self._redundancy.groups.unfinished.take_overdue(is_active=is_active):
+        long, and deletes those of deleted groups (P22)."""
+        unfinished = self._redundancy.groups.unfinished
+        for unit, storage in unfinished.take_orphans():
+            self._redundancy.removals.delete_unfinished(storage, unit)
+        for row, storage in unfinished.take_overdue(is_active=is_active):
             unit = self._blocks.block(row)
             self._redundancy.mark_corrupt(row, storage, unit, CorruptReason.STATE)
 
@@ -415,7 +418,8 @@ class Reconciler:
                 self._redundancy.removals.delete_unfinished(storage, old.block(block_id))
             elif not self._blocks.is_complete(row):
                 self._blocks.open[row].outdated.insert(0, old)
-            elif not storage.failed:
+            elif not (storage.failed or storage.node.invalidate.get(block_id)):
+                # A queued deletion stems from a report, and so has the replica's true stamp.
                 holders = [holder.node.uuid for holder in self._blocks.holders(row)]
                 if storage.node.registered and storage.node.uuid not in holders:
                     replica = replace(self._blocks.block(row), gen_stamp=GenStamp(old.gen_stamp))
@@ -425,12 +429,6 @@ class Reconciler:
                 yield
 
     # --- full reports --------------------------------------------------------------------------
-
-    def full_report(
-        self, storage: Storage, report: datanode.StorageBlockReportProto
-    ) -> Iterator[None]:
-        """Works like `full_reports` for one storage."""
-        return self.full_reports({storage: report})
 
     def full_reports(
         self, reports: Mapping[Storage, datanode.StorageBlockReportProto]
@@ -446,8 +444,9 @@ class Reconciler:
         last = queues[0].last_number = queues[1].last_number = max(q.last_number for q in queues)
         scans, work = {}, 0
         for one in reports:
+            one.has_skipped_report = one.failed
             if not one.failed:
-                fresh = one.heartbeat_since_failover
+                fresh = any(other.heartbeat_since_failover for other in one.node.storages.values())
                 one.scan = scans[one] = Scan(is_fresh=fresh, last_message=last)
         try:
             for storage, scan in scans.items():
@@ -537,7 +536,7 @@ class Reconciler:
 
 def _may_continue(storage: Storage, scan: Scan) -> bool:
     """Returns False if the storage has failed. An error would make Hadoop's DataNode stop."""
-    if storage.scan is not scan or not storage.node.registered:
+    if storage.scan is not scan or not storage.node.alive:
         raise UnregisteredNode(
             f"The full report of {storage} is outdated: its DataNode has registered again, died or"
             " begun another report"

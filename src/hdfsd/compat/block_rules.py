@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.blocks.columns.commands import deletion_command
 from hdfsd.blocks.datanodes import DataNode, Storage
-from hdfsd.blocks.packed_deletions import pack, unpack
+from hdfsd.blocks.deletions import Deletions
+from hdfsd.blocks.packed_deletions import Deletion, pack, unpack
+from hdfsd.blocks.reconcile import Reconciler
 from hdfsd.blocks.repair.removals import Removals
 from hdfsd.blocks.striped.census import Census
 from hdfsd.wire.integers import int64
@@ -38,3 +40,13 @@ def movable_units(census: Census, row: int, storage: Storage) -> list[tuple[int,
         return []
     by_node = {s.node: (unit.index, s) for unit in census.units for s in unit.live}
     return list((by_node | {storage.node: own[0]}).values())
+
+
+def take(self: Deletions, limit: int) -> Iterator[tuple[BlockId, Deletion]]:
+    return iter(unpack(self.take_records(limit)))
+
+
+def full_report(
+    self: Reconciler, storage: Storage, report: datanode.StorageBlockReportProto
+) -> Iterator[None]:
+    return self.full_reports({storage: report})

@@ -157,6 +157,17 @@ def test_a_newer_call_ends_an_older_one(set_sizes: SetSizes) -> None:
     assert rig.asked(rig.nodes[0]) == {Action.CACHE: [blocks[2]]}
 
 
+def test_a_datanode_that_has_lost_the_replica_is_no_longer_asked() -> None:
+    rig = Rig(100, 100)
+    block = rig.add(1, 10)
+    rig.assign({block: 1})
+    asked, other = sorted(rig.nodes, key=lambda node: not rig.asked(node))
+    for storage in asked.storages.values():
+        rig.blocks.blocks.remove_replica(rig.blocks.blocks.require_row(block), storage)
+    rig.assign({block: 1})
+    assert (rig.asked(asked), rig.asked(other)) == ({}, {Action.CACHE: [block]})
+
+
 def test_the_end_of_the_active_role_ends_a_call(set_sizes: SetSizes) -> None:
     set_sizes(cached_blocks_step=1)
     rig = Rig(100)

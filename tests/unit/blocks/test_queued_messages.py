@@ -31,8 +31,9 @@ def test_dropped_and_forgotten_messages_are_removed(world):
     a, b = world.add_node("a", storages=2), world.add_node("b")
     queued = QueuedMessages()
     for storage in (*a.storages.values(), *b.storages.values()):
-        queued.add(storage, world.block(1), 0)
-        queued.add(storage, world.block(2), 0)
+        state = None if storage.storage_id == "a-s1" else 0  # A DataNode has only one replica.
+        queued.add(storage, world.block(1), state)
+        queued.add(storage, world.block(2), state)
     queued.drop(b.storages["b-s0"], world.block(1).block_id)
     queued.drop(b.storages["b-s0"], world.block(9).block_id)
     assert queued.count == 5

@@ -66,6 +66,7 @@ class Heartbeats:
         node, replaced = self._datanodes.register(registration, ip, now_ms)
         for old in replaced:
             self._losses.remove_node(old, f"the DataNode {node.uuid} has taken its address")
+            self._decommission.replaced(old)
         copies = node.transfers.copy(), node.reconstructions.copy()
         self._redundancy.removals.cancel_work(node)
         if not has_restarted:

@@ -34,8 +34,10 @@ class LateDeletions:
         """Queues the overdue deletions again, in steps."""
         seen, left = 0, self._checks_max
         while left and self._chosen and self._chosen[0][0] + self._timeout_ms <= now_ms:
-            _, block_id, storage = self._chosen.popleft()
-            if storage.index in self._redundancy.excess_storages(block_id):
+            _, block_id, first = self._chosen.popleft()
+            # The replica may have moved to another volume of its DataNode.
+            surplus = (self._blocks.storages[i] for i in self._redundancy.excess_storages(block_id))
+            if storage := next((one for one in surplus if one.node is first.node), None):
                 left -= 1
                 self._chosen.append((now_ms, block_id, storage))
                 if not storage.contents_stale:

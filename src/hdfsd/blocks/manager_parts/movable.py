@@ -55,9 +55,8 @@ class MovableBlocks:
             if found is None:
                 continue
             storage, row = found
-            if not (_is_current(storage) and blocks.holds(row, storage)):
-                continue
-            if blocks.length(blocks.owner(row)) < least_bytes:
+            is_held = _is_current(storage) and blocks.holds(row, storage)
+            if not is_held or blocks.length(blocks.owner(row)) < least_bytes:
                 continue
             is_late = is_hot(blocks.inode_id(row))
             if (is_late and len(hot) >= LISTED_MAX) or not (entry := self._entry(row, storage)):

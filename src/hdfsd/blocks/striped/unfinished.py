@@ -29,6 +29,15 @@ class UnfinishedUnits:
     def _is_finished(self, row: int, storage: Storage) -> bool:
         return any(holder.node is storage.node for holder in self._blocks.holders(row))
 
+    def take_orphans(self) -> list[tuple[Block, Storage]]:
+        """Takes the units whose groups have been deleted. The map never had these replicas."""
+        orphans = [
+            key for key in self._since_ms if self._blocks.replica_row(key[0].block_id) == NO_ROW
+        ]
+        for key in orphans:
+            del self._since_ms[key]
+        return [(unit, storage) for unit, storage in orphans if not storage.is_lost]
+
     def take_overdue(self, *, is_active: bool) -> list[tuple[int, Storage]]:
         """Takes the rows and storages of the units whose DataNodes have had the time to report
         them. A standby only forgets the units that need nothing."""

@@ -37,6 +37,10 @@ class PendingChanges:
             self.changes[replaced.moved_from, block_id] = replace(
                 change, storage_id=replaced.moved_from
             )
+        if replaced is not None and change.status is BlockStatus.RECEIVED:
+            if replaced.was_corrupt or replaced.status is BlockStatus.DELETED:
+                # Without the deletion, the NameNode would keep its mark of a corrupt replica.
+                change = replace(change, was_corrupt=True)
         self.changes[change.storage_id, block_id] = change
 
     def keep_moved(self, listed: dict[str, list[Replica] | ReplicaListing]) -> None:

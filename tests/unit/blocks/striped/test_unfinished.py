@@ -42,3 +42,11 @@ def test_a_unit_whose_report_is_only_late_is_kept():
     world.put("e", 4)
     assert ("delete", 4, "e") not in world.run(20)
     world.check()
+
+
+def test_an_unfinished_unit_is_deleted_with_its_group() -> None:
+    world = with_unfinished_unit()
+    world.manager.edits.remove_blocks([world.group.block_id])
+    world.tick()
+    world.tick(61_000)
+    assert len(world.deletions(world.heartbeat("e"))) == 1

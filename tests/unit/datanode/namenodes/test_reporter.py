@@ -136,3 +136,11 @@ def test_a_full_report_lists_an_unreported_move_on_both_volumes() -> None:
     pending.add(BlockChange("b", BlockStatus.RECEIVED, moved.block, moved_from="a"))
     pending.keep_moved(listed)
     assert listed == {"a": [moved], "b": [moved, other]}
+
+
+def test_a_replica_that_replaces_an_unreported_deletion_reports_it_too() -> None:
+    pending = PendingChanges()
+    for status in BlockStatus.DELETED, BlockStatus.RECEIVED:
+        pending.add(change(1, status))
+    pending.add(change(2, BlockStatus.RECEIVED))
+    assert [one.was_corrupt for one in pending.take()] == [True, False]
