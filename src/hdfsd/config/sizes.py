@@ -1,7 +1,7 @@
 """Data. The sizes with which a NameNode chooses a batch path or ends a step of long work.
 
-No size changes a result (P27). The simulator and the random tests draw them (`sim.drawn_sizes`), so that
-a small namespace takes the paths of a large one. Every size must therefore work at 1 and at `OFF`.
+No size changes a result (P27). The simulator and the random tests draw them (`sim.drawn_sizes`), so
+that a small namespace takes the paths of a large one. Every size must work at 1 and at `OFF`.
 
 A name that ends in `_from` is the number of items from which a batch path is taken. One that ends
 in `_step` is the work between two pauses (P7). Others limit a batch or a cache.

@@ -58,6 +58,7 @@ class Cluster:
             extension=dice.chance(0.7),
             is_guarded=dice.chance(0.3),
         )
+        started.recall_calls()
         self.datanodes.join(started)
         return started
 

@@ -62,6 +62,7 @@ def draw_events(dice: SimDice) -> list[Event]:
         _nest: 3,
         _remove_project: 3,
         _disturb: 15,
+        _count_a_deleted_tree: 3,
         Cluster.replay_some: 6,
         Cluster.restart: 3,
         Cluster.fail_over: 2,
@@ -71,8 +72,11 @@ def draw_events(dice: SimDice) -> list[Event]:
         methods = METHODS.keys() - _WRITERS_CALLS - _NEED_OTHER_PARTS
         events |= _features()
     for name in sorted(methods):
-        if (category := METHODS[name].facts.category) in (Category.READ, Category.WRITE):
-            event = _read if category is Category.READ else Cluster.call_aside
+        if (category := METHODS[name].facts.category) in (
+            Category.READ,
+            Category.WRITE,
+        ) or "ECTopology" in name:
+            event = Cluster.call_aside if category is Category.WRITE else _read
             events[partial(event, method=name)] = _FREQUENT.get(name, 1)
     return [event for event, weight in some_kinds(events, dice).items() for _ in range(weight)]
 
@@ -92,7 +96,8 @@ def _features() -> dict[Event, int]:
         **dict.fromkeys(
             (features.list_for_webhdfs, features.list_in_batches, features.read_a_page), 2
         ),
-        **dict.fromkeys((features.follow_events, foreign_edits.go_back_in_time), 1),
+        **dict.fromkeys((features.follow_events, foreign_edits.replay_another_history), 1),
+        **dict.fromkeys((features.copy_a_zone, foreign_edits.go_back_in_time), 1),
     }
 
 
@@ -135,6 +140,27 @@ async def _disturb(cluster: Cluster) -> None:
     cluster.focus = "/"
     if given and dice.chance(0.7):
         await cluster.call("deleteSnapshot", "hdfs", snapshotRoot=root, snapshotName="last")
+
+
+async def _count_a_deleted_tree(cluster: Cluster) -> None:
+    """Deletes snapshots while a summary counts a tree that only snapshots contain."""
+    dice, (root, names) = cluster.dice, cluster.requests.paths.snapshot_root()
+    for name in ("older", "newer"):
+        cluster.focus = root
+        await _change_many(cluster)
+        await cluster.call("createSnapshot", "hdfs", snapshotRoot=root, snapshotName=name)
+    cluster.focus = "/"
+    await cluster.call(
+        "delete", "hdfs", src=dice.pick(cluster.requests.paths.children(root) or [root])
+    )
+    cluster.active.clean_up()
+    request = cluster.requests.make("getContentSummary", path=root)
+    reply = (await cluster.read("getContentSummary", request, "hdfs")).reply
+    for name in ("newer", "older", *names[:1]):
+        for _ in range(0 if reply.done() else dice.below(dice.pick((4, 30)))):
+            await asyncio.sleep(0)
+        await cluster.call("deleteSnapshot", "hdfs", snapshotRoot=root, snapshotName=name)
+        cluster.active.clean_up()
 
 
 async def _fill(cluster: Cluster) -> None:

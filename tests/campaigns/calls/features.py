@@ -21,7 +21,7 @@ from hdfsd.wire.messages import client_namenode as c
 from hdfsd.wire.messages import encryption
 from tests.campaigns.calls.cluster import Cluster
 from tests.campaigns.calls.paths import joined
-from tests.campaigns.calls.writers import fill_a_directory
+from tests.campaigns.calls.writers import fill_a_directory, write_file
 from tests.support.random_calls import XOR
 
 
@@ -41,6 +41,17 @@ async def encrypt_a_directory(cluster: Cluster) -> None:
     await cluster.call(
         "reencryptEncryptionZone", "hdfs", zone=zone, action=encryption.START_REENCRYPT
     )
+
+
+async def copy_a_zone(cluster: Cluster) -> None:
+    """Sets the attributes of a zone and of its file, as distcp does below /.reserved/raw."""
+    zone = f"/.reserved/raw{cluster.requests.paths.new()}"
+    await cluster.call("mkdirs", src=zone)
+    await write_file(cluster, f"{zone}/file", 1)
+    for _ in range(4):
+        path, attribute = cluster.dice.pick((zone, f"{zone}/file")), cluster.requests.raw_xattr()
+        await cluster.call("setXAttr", "hdfs", src=path, xAttr=attribute, flag=3)
+    await cluster.call("append", src=f"{zone}/file".removeprefix("/.reserved/raw"))
 
 
 async def stripe_a_directory(cluster: Cluster) -> None:

@@ -4,14 +4,19 @@ Kerberos, an upgrade or a restore."""
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 
-from hdfsd.base.ids import GenStamp, InodeId, TxId
+from hdfsd.base.errors import InvariantBroken
+from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Block, GenStamp, InodeId, TxId
 from hdfsd.editlog import codec, ops
+from hdfsd.editlog.limits import BLOCK_BYTES_MAX
 from hdfsd.editlog.ops import EditOp
+from hdfsd.image.load import load
 from hdfsd.namenode.state import discarded_history
 from hdfsd.namespace import ways_back
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
+from hdfsd.namespace.apply import apply
+from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW, Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.sim.ports.randomness import SimDice
 from tests.campaigns.calls.cluster import Cluster
@@ -99,10 +104,24 @@ def _tokens(ns: Namespace, paths: Paths, dice: SimDice) -> list[EditOp]:
     return [dice.pick(made)]
 
 
+def _huge_file(ns: Namespace, paths: Paths, dice: SimDice) -> list[EditOp]:
+    """Returns a file whose space, alone or with a second one, is beyond 64 bits."""
+    if ns.lookup(path := paths.new()) != NO_ROW:
+        return []
+    ids = range(ns.last_block_id + 1, ns.last_block_id + dice.pick((40, 70)))
+    blocks = tuple(Block(one, BLOCK_BYTES_MAX, ns.gen_stamp) for one in ids)
+    file = (path, 512, 5, 5, BLOCK_BYTES_MAX)
+    return [
+        ops.AddOp(ns.last_inode_id + 1, *file, (), _OWNER, (), (), "c", "m", False, 0, 0),
+        ops.AllocateBlockIdOp(ids[-1]),
+        ops.CloseOp(0, *file, blocks, _OWNER),
+    ]
+
+
 MAKERS: dict[Maker, int] = {
     _link: 3,
     _overlooking_snapshots: 2,
-    **dict.fromkeys((_old_kinds, _skipped, _append_of_old, _tokens), 1),
+    **dict.fromkeys((_old_kinds, _skipped, _append_of_old, _tokens, _huge_file), 1),
 }
 
 
@@ -120,13 +139,43 @@ async def log(cluster: Cluster, make: Maker) -> None:
     cluster.follow()
 
 
-def go_back_in_time(cluster: Cluster) -> None:
-    """Makes the edits of a first backup, or those of the first start after a restore."""
-    state, wall_ms = cluster.active.state, cluster.site.clock.wall_ms()
+def replay_another_history(cluster: Cluster) -> None:
+    """Applies earlier edits again, to a copy of the namespace. An edit that does not fit must be
+    skipped or named as such, and must not cause any other error (P9)."""
+    journal, dice, image = cluster.site.journal, cluster.dice, cluster.plain.image()
+    edits = [op for op, _ in codec.iter_ops(journal.after(0), NAMENODE_LAYOUT_VERSION, 0)]
+    load(image, ns := Namespace(cluster.active.ns.limits, Permission("", "", 0), 0), "the image")
+    paths = Paths(ns, dice, "/")
+    for _ in range(40):
+        op = dice.pick(edits)
+        # Hadoop does not check the ids of new inodes either.
+        changes = {"inode_id": ns.last_inode_id + 1} if hasattr(op, "inode_id") else {}
+        for name in ("path", "src", "dst", "trg", "snapshot_root"):
+            if hasattr(op, name) and dice.chance(0.5):
+                changes[name] = paths.existing()
+        with suppress(InvariantBroken):
+            apply(ns, replace(op, **changes))
+
+
+async def go_back_in_time(cluster: Cluster) -> None:
+    """Makes the edits of a first backup, or those of the first start after a restore. The last
+    block of a file then turns out to have grown in the discarded history, and is cut."""
+    state, wall_ms, dice = cluster.active.state, cluster.site.clock.wall_ms(), cluster.dice
     state.commit(ways_back.ops_to_copy_on_truncate(state.namespace), 0)
-    if cluster.dice.chance(0.5):
-        state.commit([ways_back.WayBack(state.applied_txid, wall_ms).op], 0)
-        assert ways_back.is_pending(state.namespace)
-        discarded_history.skip_ids(state, wall_ms)
-        assert not ways_back.is_pending(state.namespace)
-        discarded_history.accept_loss(state, wall_ms)
+    if dice.chance(0.3):
+        return
+    way = ways_back.WayBack(state.applied_txid, wall_ms, appends_end=1 << 60)
+    state.commit([way.op], 0)
+    assert ways_back.is_pending(state.namespace)
+    discarded_stamp = state.namespace.gen_stamp + 1
+    discarded_history.skip_ids(state, wall_ms)
+    assert not ways_back.is_pending(state.namespace)
+    paths, ns = cluster.requests.paths, cluster.plain.ns
+    if rows := _closed_files(ns, paths):
+        path, last = ns.path_of_row(row := dice.pick(rows)), ns.blocks.last(row)
+        for more_bytes, stamp in ((5, discarded_stamp), (0, discarded_stamp + 1)):
+            replica = Block(last.block_id, last.num_bytes + more_bytes, stamp)
+            cluster.datanodes.store([cluster.active], "dn1-s0", replica, is_finished=True)
+            await cluster.call(dice.pick(("append", "append", "truncate", "delete")), src=path)
+            await cluster.active.monitors.check_leases()
+    discarded_history.accept_loss(state, wall_ms)

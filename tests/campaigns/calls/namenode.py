@@ -168,6 +168,14 @@ class NameNode:
             ):
                 self.clean_up_a_little()
 
+    def recall_calls(self) -> None:
+        """Fills the retry cache from the last edits of the image, as a start does."""
+        state, now_ms = self.state, self.site.clock.now_ms()
+        edits = self.site.journal.after(state.applied_txid - 20)
+        for op, txid in codec.iter_ops(edits, NAMENODE_LAYOUT_VERSION, 0):
+            if txid <= state.applied_txid:
+                state.recall(op, txid, now_ms)
+
     def clean_up_a_little(self) -> None:
         steps = self.state.free_waiting()
         with self.switch():

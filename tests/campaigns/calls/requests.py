@@ -171,18 +171,23 @@ class Requests:
         ]
 
     def _xattr(self, row: int) -> xattr.XAttrProto:
+        own = [(one.namespace, one.name, one.value) for one in self._ns.xattrs.get(row, ())]
+        namespace, name, value = self.usually(
+            self._dice.pick((*own, (0, "k", b"1"), (0, "k", None), (0, "l", b"2"), (1, "t", b"3"))),
+            *((2, "hdfs.unreadable.by.superuser", None), (2, "hdfs.unreadable.by.superuser", b"1")),
+            *((3, "s", b""), (4, "r", b""), (0, "large", bytes(20_000)), (0, "", b"")),
+            (0, SATISFY_XATTR, None),
+        )
+        return xattr.XAttrProto(namespace=namespace, name=name, value=value)
+
+    def raw_xattr(self) -> xattr.XAttrProto:
+        """Returns the attribute of a zone or the key of a file, which may be malformed."""
         pick = self._dice.pick
         zone = hdfs.ZoneEncryptionInfoProto(suite=2, cryptoProtocolVersion=2, keyName=pick("kn"))
         key = hdfs.PerFileEncryptionInfoProto(key=bytes(16), iv=bytes(16), ezKeyVersionName="k@0")
-        own = [(one.namespace, one.name, one.value) for one in self._ns.xattrs.get(row, ())]
-        namespace, name, value = self.usually(
-            pick((*own, (0, "k", b"1"), (0, "k", None), (0, "l", b"2"), (1, "t", b"3"))),
-            *((2, "hdfs.unreadable.by.superuser", None), (2, "hdfs.unreadable.by.superuser", b"1")),
-            *((4, ZONE_XATTR, zone.SerializeToString()), (4, ZONE_XATTR, b"x"), (4, "r", b"")),
-            *((4, KEY_XATTR, key.SerializeToString()), (4, KEY_XATTR, b"x"), (3, "s", b"")),
-            *((0, "large", bytes(20_000)), (0, "", b""), (0, SATISFY_XATTR, None)),
-        )
-        return xattr.XAttrProto(namespace=namespace, name=name, value=value)
+        name, message = pick(((ZONE_XATTR, zone), (KEY_XATTR, key)))
+        value = pick((*[message.SerializeToString()] * 4, b"x"))
+        return xattr.XAttrProto(namespace=4, name=name, value=value)
 
     def _snapshots(self, method: str, path: str) -> dict[str, Callable[[], Any]]:
         pick, usually = self._dice.pick, self.usually
@@ -208,13 +213,14 @@ class Requests:
 
     def _features(self, method: str, path: str) -> dict[str, Callable[[], Any]]:
         pick, usually = self._dice.pick, self.usually
+        layouts = (XOR, *_OTHER_CODES, Layout("rs", 20, 4, 1024), Layout("rs", 2, 1, 1 << 23))
         codes = (XOR.name,) * 3 + ("replication", _OTHER_CODES[0].name, "RS-6-3-1024k")
         if method == "create":
             codes = (None,) * 40 + codes
         numbers = (0, 0, self._ns.last_inode_id - 5) if method.startswith("list") else (1, 2, 3)
         return {
             "ecPolicyName": lambda: usually(pick(codes), "", "none"),
-            "ecPolicies": lambda: self._some(lambda: described(0, pick((XOR, *_OTHER_CODES)))),
+            "ecPolicies": lambda: self._some(lambda: described(0, pick(layouts))),
             "policies": lambda: pick(([], [XOR.name], ["replication"], ["none"])),
             "keyName": lambda: usually(pick("kn"), "", "none"),
             **dict.fromkeys(("id", "prevId"), lambda: usually(pick(numbers), 0, 99)),

@@ -24,6 +24,7 @@ class Writer:
         self._path, self._client = ns.path_of_row(row), ns.open_files[row].client_name
         self._id, self._layout = ns.ids[row], attributes.striping(ns, row)
         self._last, self._storages = ns.blocks.last(row), list[str]()
+        self._is_unreported = cluster.requests.usually(False, False, False, False, True)
         status = cluster.active.state.blocks.status
         if self._last is not None and ns.open_files[row].last_open:
             self._last = status.stored(self._last.block_id)
@@ -54,7 +55,7 @@ class Writer:
         if (layout := self._layout) is not None:
             stored = {at: layout.unit(last, at) for at in layout.stored_indices(last.num_bytes)}
         for at, storage_id in enumerate(self._storages):
-            if at in stored:
+            if at in stored and not self._is_unreported:
                 namenodes = self._cluster.namenodes
                 self._cluster.datanodes.store(
                     namenodes, storage_id, stored[at], is_finished=is_finished

@@ -292,8 +292,8 @@ def _parts_at(
     ns: Namespace, stack: list[_Position], snapshot_id: int, walked: BitMap64 | None = None
 ) -> Iterator[tuple[int, list[int]]]:
     """Yields each directory of trees in a snapshot, with its children that are no directories. The
-    further parts of a large directory come with NO_ROW. The tree may change between two items.
-    `walked` records the directories, so that later calls leave them out."""
+    further parts of a large directory come with NO_ROW. The tree may change between two items, but
+    the snapshot must stay. `walked` records the directories, so that later calls leave them out."""
     size, kinds, shape = _batch_size(ns), ns.kinds, ns.shape
     while stack:
         row, changes, inode_id, at = stack.pop()
@@ -301,15 +301,15 @@ def _parts_at(
             if inode_id in walked:
                 continue
             walked.add(inode_id)
-        if changes != shape.changes and (row := row_in(ns, inode_id, snapshot_id)) == NO_ROW:
-            continue
+        if changes != shape.changes:
+            row = row_in(ns, inode_id, snapshot_id)
         children = ns.children.rows.get(ns.snapshots.version_at(row, snapshot_id), ())
         if at + size < len(children):
             stack.append((row, shape.changes, inode_id, at + size))
         part = children[at : at + size]
         files = [child for child in part if kinds[child] != DIRECTORY]
         if len(files) < len(part):
-            stack += _starts(ns, part)
+            stack += _starts(ns, part[::-1])  # A refusal then names the first directory.
         yield NO_ROW if at else row, files
 
 
