@@ -20,6 +20,7 @@ from hdfsd.namespace.state.effects import BlocksRemoved
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, ROOT, SYMLINK, Permission
 from hdfsd.namespace.state.snapshot import CURRENT
 from hdfsd.namespace.state.tree import Namespace
+from hdfsd.wire.integers import INT64_MAX
 from hdfsd.wire.messages import fsimage as pb
 from tests.support.snapshot_tree import OWNER
 from tests.support.usage_from_scratch import check_usage
@@ -169,7 +170,8 @@ def check_usage_report(data: bytes, view: View) -> None:
         for name in ("files", "directories", "bytes")
     )
     assert files + directories == len(present)
-    assert size == sum(length for _, _, blocks in present for _, length in blocks)
+    if usage.columns["bytes"][root] < INT64_MAX:  # Larger totals are not exact.
+        assert size == sum(length for _, _, blocks in present for _, length in blocks)
     assert all(min(sizes) >= 0 for sizes in usage.by_snapshot(root).values())
 
 

@@ -242,6 +242,7 @@ class _InodeLoader:
     ) -> None:
         self._repairs = repairs
         self._records = reader.records(sections.INODE)
+        self._section = reader.place_of(sections.INODE)
         self._namespace = namespace
         self.unpacker = InodeUnpacker(namespace, strings)
         self._has_root = False
@@ -265,7 +266,7 @@ class _InodeLoader:
             self._repairs.note(f"the image has {found} inodes, not {self.count}", "all are loaded")
         records.finish()
         if not self._has_root:
-            raise records.corrupt(f"the root directory (inode {ROOT_INODE_ID}) is missing")
+            raise self._section.corrupt(f"the root directory (inode {ROOT_INODE_ID}) is missing")
         self._namespace.last_inode_id = InodeId(self._last_id)
         self._namespace.snapshots.last_inode_id = self._last_id
 

@@ -9,6 +9,7 @@ from typing import Any
 from hdfsd.base.ids import ROOT_INODE_ID
 from hdfsd.image import sections
 from hdfsd.image.inodes import DELETED_BLOCK_BYTES
+from hdfsd.image.load import REQUIRED_SECTIONS
 from hdfsd.image.sections import ImageReader
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.wire.messages import fsimage as pb
@@ -100,6 +101,30 @@ class Damage:
             records[0].numInodes = len(records) - 1
         return self._encoded()
 
+    def end_of_section(self) -> bytes:
+        """Drops the last records of a section, or all after its head."""
+        records = self._section()
+        del records[self._dice.pick((1, self._dice.below(len(records)))) :]
+        return self._encoded()
+
+    def missing_section(self) -> bytes:
+        del self._parts[self._dice.pick([*self._parts, *REQUIRED_SECTIONS])]
+        return self._encoded()
+
+    def number_of_inodes(self) -> bytes:
+        self._parts[sections.INODE][0].numInodes += self._dice.pick((-1, 1, 1 << 20, 1 << 60))
+        return self._encoded()
+
+    def cycle(self) -> bytes:
+        """Moves a directory into itself."""
+        entries = {one.parent: one.children for one in self._parts[sections.INODE_DIR]}
+        places = [(above, one) for above in entries.values() for one in above if one in entries]
+        if places:
+            above, directory = self._dice.pick(places)
+            above.remove(directory)
+            entries[directory].append(directory)
+        return self._encoded()
+
     def field(self) -> bytes:
         dice, records = self._dice, self._section()
         record = records[self._index_in(records)]
@@ -165,12 +190,15 @@ class Damage:
         return self._encoded()
 
     def inode(self) -> bytes:
-        """Gives an inode a slash in its name, or an id that is longer than any varint."""
+        """Gives an inode a slash in its name, another type, or an id longer than any varint."""
         inode = self._dice.pick(self._inodes)
-        if self._dice.chance(0.5):
-            inode.name += b"/"
-            return self._encoded()
-        inode.id = (1 << 64) - 1
+        match self._dice.below(3):
+            case 0:
+                inode.name += b"/"
+            case 1:
+                inode.type = inode.type % 3 + 1
+            case _:
+                inode.id = (1 << 64) - 1
         return self._encoded().replace(
             b"\x10" + b"\xff" * 9 + b"\x01\x1a", b"\x10" + b"\xff" * 10 + b"\x1a"
         )
@@ -276,10 +304,14 @@ KINDS: dict[Callable[[Damage], bytes], int] = {
     Damage.bytes_of_record: 3,
     Damage.summary: 2,
     Damage.record: 4,
+    Damage.end_of_section: 2,
+    Damage.missing_section: 2,
+    Damage.number_of_inodes: 2,
+    Damage.cycle: 1,
     Damage.field: 12,
-    Damage.wrong_inode: 6,
-    Damage.inode: 2,
-    Damage.unknown_owner: 2,
+    Damage.wrong_inode: 8,
+    Damage.inode: 4,
+    Damage.unknown_owner: 4,
     Damage.text: 1,
     Damage.lost_child: 3,
     Damage.changed_symlink: 1,

@@ -31,7 +31,7 @@ CHECKS = {
     viewers.check: 2,
     xml_documents.check: 2,
     damaged_images.check_loads: 5,
-    damaged_images.check_tools: 3,
+    damaged_images.check_tools: 4,
     damaged_images.check_forgotten_changes: 2,
     standbys.check: 1,
     uploads.check: 1,

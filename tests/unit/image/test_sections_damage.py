@@ -80,6 +80,14 @@ def test_the_first_damaged_diff_is_reported(sizes: Sizes) -> None:
     assert error_of(loaded, bytes(data), sizes).offset == first
 
 
+@each_way
+def test_a_missing_root_is_an_error_of_the_whole_section(sizes: Sizes) -> None:
+    image = three_files()
+    del image.inodes[0]
+    data = image.data({})
+    assert error_of(loaded, data, sizes).offset == offset_of(data, sections.INODE, 0)
+
+
 def test_a_damaged_length_ends_a_batch() -> None:
     records = sections.Records(b"\x01a\xff\xff\x7f", 0, 5, "image")
     assert [list(column) for column in records.skip(2)] == [[1], [2]]
