@@ -26,6 +26,7 @@ from hdfsd.namespace.state.acl import entry_text
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, ROOT, SYMLINK
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.wire.integers import saturated
 from tests.campaigns.images.loads import batch_sizes
 from tests.campaigns.images.namespaces import Sample
 
@@ -136,7 +137,7 @@ def _check_parquet(reader: ImageReader, ns: Namespace, rows: dict[str, int]) -> 
             expected |= {"bytes": _length(ns, row), "blocks": ns.blocks.count(row)}
             expected["is_open"] = row in ns.open_files
             if not ns.snapshots.count:
-                expected["disk_bytes"] = usage.of_tree(ns, row).space
+                expected["disk_bytes"] = saturated(usage.of_tree(ns, row).space)
         elif ns.kinds[row] == SYMLINK:
             expected["link_target"] = ns.symlinks[row].decode()
         assert {key: by_path[path][key] for key in expected} == expected, path
