@@ -279,12 +279,15 @@ def leave_deleted_row(ns: Namespace, row: int) -> None:
 
 def _replace_child(ns: Namespace, directory: int, row: int, deleted_row: int) -> None:
     name = ns.names[row]
-    for _, copy in reversed(ns.snapshots.versions.get(directory, ())):
+    for snapshot_id, copy in reversed(ns.snapshots.versions.get(directory, ())):
         rows, at = ns.children.rows.get(copy), ns.children.index_from(copy, name)
         # A list that is shared with the newer version has the deleted row already.
-        if rows is None or at == len(rows) or rows[at] not in (row, deleted_row):
+        if rows is not None and at < len(rows) and rows[at] in (row, deleted_row):
+            rows[at] = deleted_row
+        # A miss in the list of a deleted snapshot proves nothing. Its freed rows may have been
+        # reused under other names, so it may be out of order.
+        elif snapshot_id not in ns.snapshots.deleted_snapshots:
             return  # This version and all older ones were made before the row was linked.
-        rows[at] = deleted_row
 
 
 def place(ns: Namespace, row: int) -> None:
