@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import Any
 
@@ -34,7 +35,7 @@ class Cluster:
     def __init__(self, site: Site, settings: NameNodeSettings, image: bytes, dice: SimDice) -> None:
         self.site, self.dice, self._settings = site, dice, settings
         self.datanodes = DataNodes(dice)
-        self._oddness = dice.pick((0.0, 0.02, 0.1, 0.3))
+        self.oddness = dice.pick((0.0, 0.02, 0.1, 0.3))
         self._users = dice.pick((("hdfs",), ("hdfs", "ann"), ("hdfs", "hdfs", "ann", "bob")))
         self._turn_chance = dice.pick((0.1, 0.5, 0.8))
         self.plain = NameNode(site, _plain(settings), image, dice.fork("plain"), extension=False)
@@ -44,7 +45,7 @@ class Cluster:
         """The directory in which calls look for their paths, if it exists."""
         self._reads: list[Read] = []
         self._waiting: list[asyncio.Future[Reply]] = []
-        self._last_call: tuple[str, Message, str, int] | None = None
+        self._last_call: tuple[str, Message, str, int]
         self._first_views: dict[int, views.View] = {}
         """Each snapshot as it was first seen."""
 
@@ -71,7 +72,7 @@ class Cluster:
         """Requests are made from the plain NameNode's tree, so that nothing else reads the others'
         pending totals or fills their caches."""
         self.follow()
-        return Requests(self.plain.ns, self.dice, self._oddness, self.focus)
+        return Requests(self.plain.ns, self.dice, self.oddness, self.focus)
 
     # --- calls ---
 
@@ -97,11 +98,12 @@ class Cluster:
     def user(self) -> str:
         return self.dice.pick(self._users)
 
-    async def retry(self) -> None:
-        """Repeats the last change, perhaps at another NameNode."""
-        if self._last_call is not None:
-            await self._finish_calls()
-            await self._answered(self.active.send(*self._last_call))
+    async def retry(self, before: Callable[[Cluster], Awaitable[None]] | None) -> None:
+        """Repeats the last call, perhaps after another event."""
+        last_call = self._last_call
+        if before is not None:
+            await before(self)
+        await self._answered(self.active.send(*last_call))
 
     async def read(self, method: str, request: Message, user: str) -> Read:
         """Sends a read to the active NameNode. Its reply is judged when it arrives."""
@@ -186,6 +188,7 @@ class Cluster:
         await self.active.step_down()
         at = self.dice.below(len(self.followers))
         self.active, self.followers[at] = self.followers[at], self.active
+        self.followers[at].require_read_only()
         await self.active.activate()
         self.datanodes.send_heartbeats(self.active)
 

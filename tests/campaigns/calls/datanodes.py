@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 
-from hdfsd.base.errors import RemoteFault
+from hdfsd.base.errors import IOFault, RemoteFault
 from hdfsd.base.ids import Block
 from hdfsd.blocks.datanodes import Storage
 from hdfsd.datanode.namenodes.reporter import encode_report
@@ -108,6 +108,9 @@ class DataNodes:
     def cache_blocks(self, namenode: NameNode) -> None:
         """Caches exactly the blocks that the NameNode asks for now, and reports them."""
         caching, now_ms = namenode.state.caching, namenode.site.clock.now_ms()
+        with suppress(IOFault):
+            caching.report(datanode.CacheReportRequestProto(registration=registration("new", 9)))
+            assert not caching.settings.enabled, "the report of an unknown DataNode is accepted"
         for node in self._nodes:
             commands = caching.commands(node.registration.datanodeID.datanodeUuid, now_ms)
             orders = [one.blkIdCmd for one in commands]

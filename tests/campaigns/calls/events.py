@@ -29,10 +29,16 @@ _NEED_OTHER_PARTS = {
     *("getCurrentEditLogTxid", "getEditsFromTxid"),
 }
 """These calls need Kerberos or a real journal. `foreign_edits` makes their edits instead."""
-_SHAPING = {
+_METHODS = [
+    name
+    for name, method in METHODS.items()
+    if method.facts.category in (Category.READ, Category.WRITE) or "ECTopology" in name
+    if name not in _WRITERS_CALLS | _NEED_OTHER_PARTS
+]
+_SHAPING = [
     *("mkdirs", "delete", "rename", "rename2", "getContentSummary", "getSnapshotDiffReport"),
     *("allowSnapshot", "disallowSnapshot", "createSnapshot", "deleteSnapshot"),
-}
+]
 _WALKING = (
     *("getSnapshotDiffReport",) * 4,
     *("getContentSummary",) * 3,
@@ -69,16 +75,15 @@ def draw_events(dice: SimDice) -> list[Event]:
     }
     methods = _SHAPING
     if dice.chance(2 / 3):
-        methods = METHODS.keys() - _WRITERS_CALLS - _NEED_OTHER_PARTS
+        methods = _METHODS
         events |= _features()
-    for name in sorted(methods):
-        if (category := METHODS[name].facts.category) in (
-            Category.READ,
-            Category.WRITE,
-        ) or "ECTopology" in name:
-            event = Cluster.call_aside if category is Category.WRITE else _read
-            events[partial(event, method=name)] = _FREQUENT.get(name, 1)
+    events |= {_any_call(name): _FREQUENT.get(name, 1) for name in methods}
     return [event for event, weight in some_kinds(events, dice).items() for _ in range(weight)]
+
+
+def _any_call(method: str) -> Event:
+    is_change = METHODS[method].facts.category is Category.WRITE
+    return partial(Cluster.call_aside if is_change else _read, method=method)
 
 
 def _features() -> dict[Event, int]:
@@ -90,7 +95,9 @@ def _features() -> dict[Event, int]:
         _pass_time: 3,
         _start_job: 5,
         _move_to_trash: 2,
-        Cluster.retry: 2,
+        _repeat_a_call: 3,
+        _send_odd_requests: 3,
+        _lengthen_a_path: 1,
         **dict.fromkeys((features.encrypt_a_directory, features.stripe_a_directory), 2),
         **dict.fromkeys((features.cache_a_directory, features.satisfy_a_policy), 2),
         **dict.fromkeys(
@@ -163,6 +170,42 @@ async def _count_a_deleted_tree(cluster: Cluster) -> None:
         cluster.active.clean_up()
 
 
+async def _send_odd_requests(cluster: Cluster) -> None:
+    """Makes several calls of any methods, most of which have a value that is refused."""
+    usual, cluster.oddness = cluster.oddness, 0.4
+    for _ in range(25):
+        await _any_call(cluster.dice.pick(_METHODS))(cluster)
+    cluster.oddness = usual
+
+
+async def _lengthen_a_path(cluster: Cluster) -> None:
+    """Renames the ancestors of a file until its path does not fit into an edit."""
+    top = cluster.requests.paths.new()
+    path = top + "/d" * 10
+    await cluster.call("create", src=f"{path}/file")
+    file = f"/.reserved/.inodes/{cluster.plain.ns.last_inode_id}"
+    if cluster.dice.chance(0.5):
+        await cluster.call("recoverLease", src=file)
+    while path != top:
+        await cluster.call("rename2", src=path, dst=path + "n" * 7000)
+        path = path.rpartition("/")[0]
+    for method in ("append", "setPermission", "recoverLease", "truncate"):
+        await cluster.call(method, src=file)
+
+
+async def _repeat_a_call(cluster: Cluster) -> None:
+    """Sends a call twice, with another change of the file or a failover in between."""
+    method = cluster.dice.pick(("append", "truncate", "create", "delete", "rename2"))
+    await cluster.call(method)
+    await cluster.retry(cluster.dice.pick((Cluster.fail_over, _delete_open_files, None)))
+
+
+async def _delete_open_files(cluster: Cluster) -> None:
+    ns = cluster.plain.ns
+    for path in [*map(ns.path_of_row, ns.open_files)][-2:]:
+        await cluster.call("delete", src=path)
+
+
 async def _fill(cluster: Cluster) -> None:
     if cluster.plain.ns.inode_count < _INODES_MAX:
         await writers.fill_a_directory(cluster)
@@ -215,5 +258,6 @@ async def _pass_time(cluster: Cluster) -> None:
 
 
 def _start_job(cluster: Cluster) -> None:
-    monitors = cluster.active.monitors
-    cluster.active.start_job(cluster.dice.pick((monitors.check_leases, monitors.trash.empty_all)))
+    active, monitors = cluster.active, cluster.active.monitors
+    jobs = (*(monitors.check_leases, monitors.trash.empty_all) * 2, active.expire_calls)
+    active.start_job(cluster.dice.pick(jobs))

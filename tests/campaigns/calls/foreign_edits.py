@@ -20,9 +20,10 @@ from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW, Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.sim.ports.randomness import SimDice
 from tests.campaigns.calls.cluster import Cluster
-from tests.campaigns.calls.paths import Paths
+from tests.campaigns.calls.paths import ANY_KIND, Paths
 
 _OWNER = ops.PermissionStatus("ann", "staff", 0o777)
+_PATH_CHARS_MAX = 8000
 Maker = Callable[[Namespace, Paths, SimDice], list[EditOp]]
 
 
@@ -131,8 +132,10 @@ async def log(cluster: Cluster, make: Maker) -> None:
     if make is _overlooking_snapshots:
         await cluster.let_snapshots_change()
     state, journal = cluster.active.state, cluster.site.journal
-    paths = cluster.requests.paths
-    for op in make(cluster.plain.ns, paths, cluster.dice):
+    paths, ns = cluster.requests.paths, cluster.plain.ns
+    if any(len(ns.path_of_row(row)) > _PATH_CHARS_MAX for row in paths.rows(*ANY_KIND)):
+        return
+    for op in make(ns, paths, cluster.dice):
         txid = journal.append(codec.encode(op, journal.last_txid + 1))
         with cluster.active.switch():
             state.replay(op, TxId(txid), cluster.site.clock.now_ms())
@@ -178,4 +181,7 @@ async def go_back_in_time(cluster: Cluster) -> None:
             cluster.datanodes.store([cluster.active], "dn1-s0", replica, is_finished=True)
             await cluster.call(dice.pick(("append", "append", "truncate", "delete")), src=path)
             await cluster.active.monitors.check_leases()
+    if dice.chance(0.3):  # This replica reveals a way back that no command has announced.
+        replica = Block(ns.last_block_id + 1, 5, ns.gen_stamp + 100)
+        cluster.datanodes.store([cluster.active], "dn1-s0", replica, is_finished=True)
     discarded_history.accept_loss(state, wall_ms)

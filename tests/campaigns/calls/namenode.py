@@ -5,19 +5,21 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine, Iterator
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, field
 from functools import partial
 from itertools import count
 from typing import Any
 from unittest.mock import patch
 
+import pytest
+
 from hdfsd.base import native
-from hdfsd.base.errors import RemoteFault
+from hdfsd.base.errors import RemoteFault, StandbyError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.editlog import codec
+from hdfsd.editlog import codec, ops
 from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
@@ -25,9 +27,10 @@ from hdfsd.namenode.background.monitors import Monitors
 from hdfsd.namenode.calls.native_calls import run_handlers, run_key
 from hdfsd.namenode.services.client import ClientService
 from hdfsd.namenode.services.datanode import DatanodeService
-from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.namenode.state.background_work import repeat
+from hdfsd.namenode.state.allowed_calls import HAState, gate_for
+from hdfsd.namenode.state.background_work import repeat, run_in_steps
 from hdfsd.namenode.state.native_replay import replay_run
+from hdfsd.namenode.state.startup_progress import Phase, Step
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.rpc.client_connection import ClientConnection
 from hdfsd.rpc.policy import Stages
@@ -40,7 +43,7 @@ from hdfsd.wire.services import CLIENT_PROTOCOL
 from tests.campaigns.calls.guarded_columns import guarding
 from tests.support.fakes.clocks import ManualClock
 from tests.support.fakes.recording_transport import OneAddress, RecordingTransport
-from tests.support.fakes.served_namenode import METHODS, frame_of
+from tests.support.fakes.served_namenode import METHODS
 from tests.support.fakes.small_namenode import CLIENT, INFO, RecordedImages, call, new_context
 
 Reply = Message | RemoteFault
@@ -83,12 +86,13 @@ class Site:
 
 
 class _Connection(RecordingTransport):
-    def __init__(self) -> None:
+    def __init__(self, client_id: bytes) -> None:
         super().__init__()
+        self._client_id = client_id
         self.awaited: dict[int, tuple[str, asyncio.Future[Reply]]] = {}
 
     def write(self, data: bytes) -> None:
-        for response in ClientConnection(CLIENT).receive(data):
+        for response in ClientConnection(self._client_id).receive(data):
             if (known := self.awaited.pop(response.call_id, None)) is not None:
                 method, reply = known
                 reply.set_result(
@@ -109,6 +113,7 @@ class NameNode:
     ) -> None:
         """Starts as a standby. With `is_guarded`, a negative index into a column is an error."""
         self.site, self._dice, self._extension = site, dice, extension and native.AVAILABLE
+        now_ms = site.clock.now_ms()
         with self.switch():
             with guarding(is_guarded):
                 self.ns = new_namespace(settings, "hdfs", 0)
@@ -120,8 +125,17 @@ class NameNode:
                 retry_life_ms=600_000,
                 caching=settings.caching,
             )
-            list(state.load_blocks_in_steps())
-        state.blocks.lifecycle.finish_loading(site.clock.now_ms())
+            self._shown_share = 0.0
+            self._check_progress()
+            state.startup.begin(Phase.LOADING_FSIMAGE, now_ms, file="the image", size=len(image))
+            for count in state.load_blocks_in_steps():
+                state.startup.count(Phase.LOADING_FSIMAGE, Step.INODES, count, self.ns.inode_count)
+            self._check_progress()
+        state.startup.image_loaded(state.applied_txid, now_ms)
+        self._check_progress()
+        state.startup.edits_loaded(state.applied_txid, now_ms)
+        state.blocks.lifecycle.finish_loading(now_ms)
+        assert self._check_progress() == 1
         state.ha_state = HAState.STANDBY
         self.context = new_context(settings, state, site.clock)
         self.monitors = Monitors(
@@ -143,6 +157,14 @@ class NameNode:
         self._cleanup_pace = dice.pick((0.0, 0.05, 0.3, 0.8))
         self._connections: dict[str, _Connection] = {}
         self._jobs: dict[object, asyncio.Task[None]] = {}
+
+    def _check_progress(self) -> float:
+        """Returns the share of the start that its page shows, which must never shrink."""
+        state, before = self.state, self._shown_share
+        state.startup.follow(state.blocks.safe_mode, state.applied_txid)
+        self._shown_share = state.startup.as_json(self.site.clock.now_ms())["percentComplete"]
+        assert before <= self._shown_share <= 1
+        return self._shown_share
 
     def switch(self) -> AbstractContextManager[object]:
         """Turns the extension off for the enclosed code, unless this NameNode has it."""
@@ -238,6 +260,18 @@ class NameNode:
         self.state.log, self.state.ha_state = None, HAState.STANDBY
         self.state.blocks.lifecycle.become_standby()
 
+    def require_read_only(self) -> None:
+        """Checks that a standby refuses a late change, and reads unless they may be stale."""
+        with pytest.raises(StandbyError):
+            self.state.commit([ops.DeleteOp("/a", 0)], 0)
+        allows_stale = self._dice.chance(0.5)
+        gate = gate_for(self.state.ha_state, allow_stale_reads=allows_stale)
+        with nullcontext() if allows_stale else pytest.raises(StandbyError):
+            gate(METHODS["getFileInfo"])
+
+    async def expire_calls(self) -> None:
+        await run_in_steps(self.state.forget_expired_calls(self.site.clock.now_ms()), self.state)
+
     def start_job(self, job: Callable[[], Coroutine[Any, Any, None]]) -> None:
         """Starts a background job, unless it is still running."""
         if job not in self._jobs or self._jobs[job].done():
@@ -249,16 +283,18 @@ class NameNode:
             self.site.failures.append(error)
 
     def send(self, method: str, request: Message, user: str, call_id: int) -> asyncio.Future[Reply]:
+        client_id = b"" if user == "bob" else CLIENT  # The retry cache ignores bob's old client.
         if (connection := self._connections.get(user)) is None:
-            connection = self._connections[user] = _Connection()
+            connection = self._connections[user] = _Connection(client_id)
             connection.protocol = self._network.factory()
             connection.protocol.connection_made(connection)
-            opening = ClientConnection(CLIENT).opening(CLIENT_PROTOCOL, user, None)
+            opening = ClientConnection(client_id).opening(CLIENT_PROTOCOL, user, None)
             connection.protocol.data_received(opening)
         reply: asyncio.Future[Reply] = asyncio.get_running_loop().create_future()
         connection.awaited[call_id] = method, reply
+        frame = ClientConnection(client_id).request(
+            METHODS[method], request.SerializeToString(), call_id=call_id
+        )
         with self.switch():
-            connection.protocol.data_received(
-                frame_of(method, request.SerializeToString(), call_id)
-            )
+            connection.protocol.data_received(frame)
         return reply

@@ -69,6 +69,7 @@ class Paths:
                 *(by_id, by_id + pick(("/..", "/a", "/a/b")), joined(path, pick(_ODD_NAMES))),
                 *(joined(self.existing(FILE, SYMLINK), "a"), self.existing(), self.new()),
                 *(self.in_snapshot(), self.in_snapshot() + pick(("/a", "/a/b", "/.snapshot"))),
-                *(joined(self.snapshot_root()[0], ".snapshot"), pick(_ODD_PATHS)),
+                *(joined(self.snapshot_root()[0], ".snapshot"), pick(_ODD_PATHS), pick(_ODD_PATHS)),
+                "/.reserved",
             )
         )

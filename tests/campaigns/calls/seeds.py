@@ -20,6 +20,7 @@ from hdfsd.image.load import load
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.state.state import new_namespace
+from hdfsd.namespace.state import stored_names
 from hdfsd.rpc import call
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.ports.world import SimWorld
@@ -42,10 +43,12 @@ _KEYS = {
 }
 _OTHER_KEYS = {
     "dfs.ls.limit": ("3",),
+    "dfs.protected.subdirectories.enable": ("true",),
     "dfs.namenode.snapshotdiff.listing.limit": ("1", "4"),
     "dfs.namenode.snapshot.capture.openfiles": ("true", "false"),
     "dfs.permissions.ContentSummary.subAccess": ("true",),
     "dfs.namenode.reencrypt.batch.size": ("2",),
+    "dfs.namenode.fs-limits.max-component-length": ("0",),
     "dfs.namenode.accesstime.precision": ("0", "1"),
 }
 _RARE_KEYS = {
@@ -53,6 +56,7 @@ _RARE_KEYS = {
     "dfs.namenode.snapshotdiff.allow.snap-root-descendant": ("false",),
     "hdfsd.namenode.snapshot.replay-like-hadoop": ("true",),
     "dfs.namenode.snapshot.max.limit": ("3",),
+    "fs.protected.directories": ("/a", "/a/b,/b/a/c", "/a/a,/b"),
     "dfs.namenode.max.objects": ("120",),
     "dfs.namenode.fs-limits.max-directory-items": ("8",),
     "dfs.namenode.fs-limits.max-blocks-per-file": ("2",),
@@ -64,8 +68,10 @@ _RARE_KEYS = {
     "dfs.namenode.xattrs.enabled": ("false",),
     "dfs.permissions.enabled": ("false",),
     "dfs.permissions.allow.owner.set.quota": ("true",),
-    "dfs.protected.subdirectories.enable": ("true",),
-    "fs.protected.directories": ("/a", "/a/b,/b/a/c"),
+    "dfs.namenode.caching.enabled": ("false",),
+    "dfs.namenode.ec.userdefined.policy.allowed": ("false",),
+    "dfs.quota.by.storage.type.enabled": ("false",),
+    "dfs.storage.policy.permissions.superuser-only": ("true",),
     "dfs.storage.policy.enabled": ("false",),
     "dfs.storage.policy.satisfier.mode": ("none",),
 }
@@ -88,11 +94,14 @@ async def _play(dice: SimDice) -> None:
     if dice.chance(0.15):
         image = (_GOLDEN / dice.pick(_HADOOPS_IMAGES)).read_bytes()
     site = Site(Journal(load(image, new_namespace(settings, "hdfs", 0), "the image").txid))
+    if dice.chance(0.1):
+        site.journal.op_bytes_max = 2000  # BookKeeper has such a limit.
     site.kms.delay_s = lambda: 0
     # The RPC server logs an unexpected exception, and sends the client only its text.
     with (
         patch.object(call.log, "error", lambda *_, exc_info: site.failures.append(exc_info)),
         guarded_views(),
+        patch.object(stored_names, "NAMES_MAX", dice.pick((3, *[stored_names.NAMES_MAX] * 12))),
     ):
         cluster = Cluster(site, settings, image, dice)
         await cluster.active.activate()
