@@ -279,7 +279,9 @@ class ClientReads:
             return begin(steps, context.state)
         response = client_namenode.GetBlockLocationsResponseProto()
         located = response.locations
-        self._fill_located(located, found, request.offset, request.length, call)
+        self._fill_located(
+            located, found, _overlapping(found.blocks, request.offset, request.length), call
+        )
         self._check_locations(request, found, located)
         if context.block_access is not None:
             context.block_access.allow_reading(_all_blocks(located), call.caller.user)
@@ -346,7 +348,7 @@ class ClientReads:
         """Adds the located blocks of a file to its status. `path` is the path in the request."""
         located = status.locations
         if len(file.blocks) <= self._step:
-            self._fill_located(located, file, 0, LONG_MAX, call)
+            self._fill_located(located, file, _overlapping(file.blocks, 0, LONG_MAX), call)
         else:
             located.CopyFrom((yield from self._locate(file, (0, LONG_MAX), call)))
         if self._context.state.ha_state is HAState.OBSERVER and not _all_located(located):
@@ -358,49 +360,28 @@ class ClientReads:
         self, found: query.LocatedFile, wanted: tuple[int, int], call: Call
     ) -> Generator[None, None, hdfs.LocatedBlocksProto]:
         """Locates the blocks of a range (offset, length), in steps."""
-        offset, length = wanted
-        answer: hdfs.LocatedBlocksProto | None = None
-        # An empty last block belongs to the step before it, because no range begins with it.
-        start, end = 0, min(offset + length, sum(block.num_bytes for block in found.blocks))
-        for first in range(0, len(found.blocks), self._step):
-            stop = start + sum(b.num_bytes for b in found.blocks[first : first + self._step])
-            is_last = stop >= end
-            if offset < stop or is_last:
-                try:
-                    part = self._located(found, offset, length if is_last else stop - offset, call)
-                except KeyError:
-                    if answer is None:
-                        raise  # There has been no pause.
-                    raise _BlockRemoved from None
-                if answer is None:
-                    answer = part
-                else:
-                    answer.blocks.extend(part.blocks)
-                if is_last:
-                    return answer
-                length -= stop - offset
-                offset = stop
-                yield
-            start = stop
-        return self._located(found, offset, length, call)
-
-    def _located(
-        self, found: query.LocatedFile, offset: int, length: int, call: Call
-    ) -> hdfs.LocatedBlocksProto:
+        shown = list(_overlapping(found.blocks, *wanted)) if found.blocks else []
         answer = hdfs.LocatedBlocksProto()
-        self._fill_located(answer, found, offset, length, call)
+        self._fill_located(answer, found, shown[: self._step], call)
+        for first in range(self._step, len(shown), self._step):
+            yield
+            part = hdfs.LocatedBlocksProto()
+            try:
+                self._fill_located(part, found, shown[first : first + self._step], call)
+            except KeyError:
+                raise _BlockRemoved from None
+            answer.blocks.extend(part.blocks)
         return answer
 
     def _fill_located(
         self,
         answer: hdfs.LocatedBlocksProto,
         found: query.LocatedFile,
-        offset: int,
-        length: int,
+        wanted: Iterable[tuple[Block, int]],
         call: Call,
     ) -> None:
-        """Fills a reply with the blocks of a range. The file's last block is always added in a
-        field of its own, as in Hadoop."""
+        """Fills a reply with blocks, each of which comes with its offset. The file's last block is
+        always added in a field of its own, as in Hadoop."""
         blocks, reader = self._context.state.blocks, call.caller.address
         answer.fileLength = found.length
         if found.encryption is not None:
@@ -418,7 +399,7 @@ class ClientReads:
         if not found.blocks:
             return
         last, shown = found.blocks[-1], None
-        for shown, start in _overlapping(found.blocks, offset, length):
+        for shown, start in wanted:
             into = answer.blocks.add()
             blocks.locations.located_block(shown.block_id, start, reader=reader, into=into)
         if shown is last:

@@ -118,12 +118,12 @@ def test_a_range_gets_the_blocks_that_overlap_it(
 @pytest.mark.parametrize(
     ("offset", "length"), [(0, HUGE), (0, 900), (250, 10), (250, 300), (850, HUGE), (1000, 1)]
 )
-@pytest.mark.parametrize("last", [50, 0])
+@pytest.mark.parametrize("empty", [None, 0, 1, 2, 8])
 def test_locating_blocks_in_steps_gives_the_same_reply(
-    set_sizes: SetSizes, offset: int, length: int, last: int
+    set_sizes: SetSizes, offset: int, length: int, empty: int | None
 ) -> None:
     rig = with_nodes()
-    make_file(rig, "/f", *[100] * 8, last)
+    make_file(rig, "/f", *(0 if at == empty else size for at, size in enumerate([100] * 8 + [50])))
     at_once = locations(rig, "/f", offset, length)
     set_sizes(located_blocks_step=2)
     request = c.GetBlockLocationsRequestProto(src="/f", offset=offset, length=length)
