@@ -211,7 +211,7 @@ test-sim: $(READY)
 	$(PYTEST) -n auto --timeout 3000 -m "sim and not soak" $(call marked,sim)
 
 sim-remember: $(READY)
-	HDFSD_REMEMBER_SEEDS=1 $(PYTEST) -n auto --timeout 3000 -m "not soak" -k is_found tests/sim
+	HDFSD_REMEMBER_SEEDS=1 $(PYTEST) -n auto --timeout 3000 -m "sim and not soak" $(call marked,sim)
 
 test-soak: test-packages interop-setup $(OTHER_JARS) $(RCLONE)
 	@scripts/need /usr/sbin/debootstrap debootstrap "tests of the container image" \

@@ -23,8 +23,9 @@ from hdfsd.blocks.manager import BlockManager
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.config.settings.datanode import DataNodeSettings
+from hdfsd.config.sizes import ORDINARY
 from hdfsd.datanode.namenodes import messages
-from hdfsd.datanode.namenodes.actor import CHANGES_MAX, Actor
+from hdfsd.datanode.namenodes.actor import Actor
 from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.namenodes.recoverer import Recoverer
 from hdfsd.datanode.replicas import layout
@@ -135,7 +136,7 @@ def _reports(store: Store, scale: float) -> Iterator[JobCost]:
         yield cost_of_steps(f"NameNode: {which} full block report", size, report)
 
     outside.requests.clear()
-    changed = ids[: int(CHANGES_MAX * scale)]
+    changed = ids[: int(ORDINARY.queued_changes * scale)]
     for replica in filter(None, (store.find(BlockId(block_id)) for block_id in changed)):
         actor.replica_changed(BlockChange.of(replica, BlockStatus.RECEIVED))
     size, sending = f"{len(changed):,} changes", actor._report_changes(node)

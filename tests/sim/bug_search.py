@@ -10,6 +10,7 @@ import fcntl
 import os
 import re
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 from itertools import chain
 from pathlib import Path
 
@@ -33,6 +34,17 @@ def must_be_found(run_seed: Callable[[int], SeedResult], seeds: Iterable[int], f
                 _remember(test, seed)
             return
     pytest.fail("no seed found it")
+
+
+def must_reach(run_seed: Callable[[int], SeedResult], seeds: Iterable[int], *kinds: str) -> None:
+    """Fails unless one of the seeds has events of all these kinds, and none up to it fails."""
+
+    def run(seed: int) -> SeedResult:
+        result = run_seed(seed)
+        assert not result.failure, f"seed {seed}: {result.failure}"
+        return replace(result, failure="reached") if all(map(result.counts.get, kinds)) else result
+
+    must_be_found(run, seeds, "reached")
 
 
 def _seeds_in(text: str) -> dict[str, int]:

@@ -199,7 +199,9 @@ def keep_the_first_of_two_replicas(patch: MonkeyPatch) -> None:
 
 def drop_the_whole_last_chunk_after_a_crash(patch: MonkeyPatch) -> None:
     def length(original: Any, path: str, meta_path: str) -> Any:
-        valid, opened = original(path, meta_path), files.ReplicaFiles.open(path, meta_path)
+        if not (valid := original(path, meta_path)).length:
+            return valid
+        opened = files.ReplicaFiles.open(path, meta_path)
         start = opened.checksum.chunk_start(valid.length)
         try:
             opened.read_verified(start, min(512, opened.data_bytes() - start))

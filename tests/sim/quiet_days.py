@@ -21,6 +21,7 @@ import pytest
 from hdfsd.base.ids import TxId
 from hdfsd.blocks.manager_parts.suspicion import Suspicion
 from hdfsd.client.proxy import NameNodeProxy
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog import files, segment
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
@@ -103,11 +104,19 @@ class _FullCluster(Cluster):
 
 
 class QuietCluster:
-    def __init__(self, patch: pytest.MonkeyPatch, seed: str, retained: int, day_hours: int) -> None:
+    def __init__(
+        self,
+        patch: pytest.MonkeyPatch,
+        seed: str,
+        retained: int,
+        day_hours: int,
+        sizes: Sizes = ORDINARY,
+    ) -> None:
         options = PERIODS | ({} if retained == RETAINED_DEFAULT else {RETAINED: str(retained)})
         self._cluster = _FullCluster(
             SimWorld(seed), options, session_ms=4 * POLL_MS, restart_ms=1_000
         )
+        self._cluster.fixed_sizes = sizes
         self._retained, self._day_hours = retained, day_hours
         self._work = Counter[str]()
         self._hours = 0

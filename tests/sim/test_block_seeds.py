@@ -21,7 +21,8 @@ from hdfsd.sim.blocks.faults import (
 )
 from hdfsd.sim.blocks.seeds import run_seed
 from tests.sim import planted_blocks as bugs
-from tests.sim.bug_search import must_be_found
+from tests.sim import planted_deletions as deletions
+from tests.sim.bug_search import must_be_found, must_reach
 from tests.sim.planted import Plant
 
 pytestmark = pytest.mark.sim
@@ -201,17 +202,32 @@ def test_a_planted_bug_of_deleted_open_files_is_found(
     must_be_found(run, range(300), found)
 
 
+@pytest.mark.parametrize(
+    ("plant", "found"),
+    [
+        (deletions.forget_the_blocks_beyond_one_step, r"S2: blk_\S+ is kept|S5 at .* the owner"),
+        (deletions.queue_only_one_deletion_of_a_batch, "P22: .* of a deleted block"),
+        (deletions.leave_waiting_blocks_unannounced, "S2: .* still wait"),
+        (deletions.report_no_blocks_of_a_freed_batch, r"S2: blk_\S+ is kept"),
+        (deletions.leave_the_rest_of_a_deleted_snapshot, "S2: .* is kept|S5 at|KeyError"),
+    ],
+    ids=lambda value: getattr(value, "__name__", ""),
+)
+def test_a_planted_bug_of_deferred_deletions_is_found(
+    monkeypatch: pytest.MonkeyPatch, plant: Plant, found: str
+) -> None:
+    plant(monkeypatch)
+    must_be_found(partial(run_seed, only=("maintenance",), trees=True), range(300), found)
+
+
 def test_replicas_move_in_a_cluster_with_block_tokens() -> None:
-    result = run_seed(1, only=("full report",), tokens=True, racks=True)
-    assert result.failure == ""
-    assert result.counts["moves"]
+    run = partial(run_seed, only=("full report",), tokens=True, racks=True)
+    must_reach(run, range(100), "moves")
 
 
 def test_moves_keep_replicas_and_racks_while_daemons_are_killed() -> None:
     faults = (KILL_RACK, "kill datanode at a step", "kill the active", "full report")
-    result = run_seed(109, only=faults, racks=True)
-    assert result.failure == ""
-    assert all(result.counts[kind] for kind in ("faults", "moves", "reads"))
+    must_reach(partial(run_seed, only=faults, racks=True), range(100), "faults", "moves", "reads")
 
 
 def test_a_backlog_of_repairs_ends_in_time_although_the_active_namenode_is_killed() -> None:

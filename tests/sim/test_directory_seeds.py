@@ -25,11 +25,6 @@ def test_fresh_seeds() -> None:
         assert sum(result.counts[what] for result in results) > least
 
 
-def test_readers_that_keep_their_listings(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hdfsd.shared_dir.reader.LONG_LISTING", 0)
-    assert {seed: failure for seed in range(30) if (failure := run_seed(seed).failure)} == {}
-
-
 def test_same_seed_same_digest() -> None:
     assert run_seed(5).digest == run_seed(5).digest
     assert run_seed(5).digest != run_seed(6).digest
@@ -70,7 +65,7 @@ def lose_what_was_moved_aside(patch: pytest.MonkeyPatch) -> None:
     [
         (acknowledge_without_looking, range(100), r"P1"),
         (trust_what_was_only_read, range(1000), r"P1"),
-        (lose_what_was_moved_aside, range(502, 503), r"liveness"),
+        (lose_what_was_moved_aside, range(20_000), r"liveness"),
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )

@@ -13,7 +13,7 @@ from hdfsd.sim.blocks.faults import SPOIL_UNIT
 from hdfsd.sim.blocks.group_checks import GroupChecker
 from hdfsd.sim.blocks.seeds import run_seed
 from tests.sim import planted_groups as bugs
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import must_be_found, must_reach
 from tests.sim.planted import Plant
 from tests.sim.planted_blocks import wrap
 
@@ -70,9 +70,8 @@ def test_a_planted_bug_is_found(monkeypatch, plant, options, first_seed, found):
 
 def test_units_survive_failovers_decommission_and_moves_during_their_reconstruction():
     faults = (SPOIL_UNIT, "fail over", "kill the active", "decommission")
-    result = run_seed(0, only=faults, racks=True, striped=True)
-    assert result.failure == ""
-    assert all(result.counts[kind] for kind in ("rebuilt units", "copied units", "moves", "reads"))
+    run = partial(run_seed, only=faults, racks=True, striped=True)
+    must_reach(run, range(100), "rebuilt units", "copied units", "moves", "reads")
 
 
 def test_a_leftover_copy_is_not_spoiled_in_place_of_the_unit_beside_it(monkeypatch):
@@ -102,6 +101,9 @@ def test_a_leftover_copy_is_not_spoiled_in_place_of_the_unit_beside_it(monkeypat
 
 
 def test_some_ordinary_seeds_have_striped_files_and_repeat_exactly():
-    first, second = run_seed(18), run_seed(18)
-    assert (first.failure, first.digest) == ("", second.digest)
-    assert first.counts["rebuilt units"]
+    def run_twice(seed):
+        first = run_seed(seed)
+        assert "rebuilt units" not in first.counts or run_seed(seed).digest == first.digest
+        return first
+
+    must_reach(run_twice, range(100), "rebuilt units")

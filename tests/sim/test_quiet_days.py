@@ -6,6 +6,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
+from hdfsd.config.sizes import Sizes
 from hdfsd.journal.syncer import JournalSyncer
 from hdfsd.namenode.edits.committer import Committer
 from tests.sim.planted import Plant
@@ -15,8 +16,9 @@ pytestmark = pytest.mark.sim
 
 
 def pass_short_days(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr("hdfsd.namenode.storage.name_directories.STEP_ITEMS", 50)
-    QuietCluster(patch, "quiet", retained=100, day_hours=8).run(2)
+    QuietCluster(patch, "quiet", retained=100, day_hours=8, sizes=Sizes(listed_names_step=50)).run(
+        2
+    )
 
 
 def never_purge_the_journals(patch: pytest.MonkeyPatch) -> None:

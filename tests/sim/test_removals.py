@@ -7,6 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from hdfsd.client.proxy import NameNodeProxy
+from hdfsd.config.sizes import ORDINARY
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.sim.cluster import Cluster
 from hdfsd.sim.ports.world import SimWorld
@@ -42,6 +43,7 @@ def count_waiting(state: NameNodeState, found: list[int]) -> None:
 
 def test_both_free_what_was_deleted() -> None:
     cluster = Cluster(SimWorld("removals"), IN_STEPS, session_ms=300, restart_ms=30)
+    cluster.fixed_sizes = ORDINARY
 
     async def tell(proxy: NameNodeProxy) -> None:
         await settled(cluster)

@@ -48,7 +48,7 @@ def take_over_in_any_state(patch: pytest.MonkeyPatch) -> None:
 
 
 def wait_out_the_extension(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(SafeMode, "shorten_extension", lambda *_: iter(()))
+    patch.setattr(SafeMode, "shorten_extension", lambda *_: (one for one in ()))
 
 
 def overlook_a_cut(patch: pytest.MonkeyPatch) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections import defaultdict
+from collections.abc import Sequence
 from typing import Any
 
 from hdfsd.base.ids import ROOT_INODE_ID, TxId
@@ -22,6 +23,7 @@ from hdfsd.namespace.state.snapshot import CURRENT
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.integers import INT64_MAX
 from hdfsd.wire.messages import fsimage as pb
+from tests.support.sizes import kinds_of
 from tests.support.snapshot_tree import OWNER
 from tests.support.usage_from_scratch import check_usage
 from tests.support.usage_images import usage_of
@@ -178,14 +180,14 @@ def check_usage_report(data: bytes, view: View) -> None:
 def check_goes_on(ns: Namespace, dice: random.Random, changes: int = 2) -> None:
     """Changes the tree and deletes all snapshots in a random order. No snapshot may change, exactly
     the unused blocks must be freed, and each image must load without repairs."""
-    before = view_of(ns)
+    before, kinds = view_of(ns), kinds_of(dice.random(), dict.fromkeys(range(8), 1))
     while True:
         check_usage(ns)
         data = saved(ns)
         assert view_of(loaded(data)) == before == Records(data).view()
         if not ns.snapshots.count:
             return
-        effects = [e for _ in range(changes) for e in apply(ns, random_change(ns, dice))]
+        effects = [e for _ in range(changes) for e in apply(ns, random_change(ns, dice, kinds))]
         directories = ns.snapshots.directories
         row, gone = dice.choice([(r, one) for r in directories for one in directories[r].snapshots])
         effects += apply(ns, ops.DeleteSnapshotOp(ns.path_of_row(row), gone.name, 1))
@@ -203,9 +205,11 @@ def _block_ids(view: View) -> set[int]:
     return {block_id for _, _, blocks in view.values() for block_id, _ in blocks}
 
 
-def random_change(ns: Namespace, dice: random.Random) -> ops.EditOp:
+def random_change(
+    ns: Namespace, dice: random.Random, kinds: Sequence[int] = range(8)
+) -> ops.EditOp:
     rows = list(ns.subtree(ROOT))
-    row, kind = dice.choice(rows), dice.randrange(8)
+    row, kind = dice.choice(rows), dice.choice(kinds)
     directory = dice.choice([one for one in rows if ns.kinds[one] == DIRECTORY])
     path, below = ns.path_of_row(row), set(ns.subtree(row))
     name = f"n{dice.getrandbits(48)}"

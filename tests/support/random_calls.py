@@ -20,6 +20,7 @@ from hdfsd.wire.messages import Message, acl, hdfs, xattr
 from hdfsd.wire.messages import client_namenode as c
 from hdfsd.wire.messages import erasure_coding as ec
 from tests.support.fakes.small_namenode import POOL, HandlerRig, extended
+from tests.support.sizes import kinds_of
 
 NODES = ("dn1", "dn2", "dn3", "dn4")
 USERS = ("hdfs", "hdfs", "ann", "bob")
@@ -54,12 +55,23 @@ XOR = Layout("xor", 2, 1, 1024)
 
 
 class RandomCalls:
+    always: tuple[str, ...] = ("create", "mkdirs", "addBlock", "complete")
+    """The methods that no seed leaves out, because the others work on their results."""
+
     def __init__(self, seed: int, rig: HandlerRig) -> None:
         """Requests refer to what `rig` has at the time."""
         self.random = Random(seed)
         self._ns = rig.state.namespace
+        methods = (*FREQUENT, *WRITING, *RARE, *STRIPING)
+        self._kinds = set(kinds_of(seed, dict.fromkeys(methods, 1), always=self.always))
 
     def method(self) -> str:
+        """Draws one of the methods that the seed has not left out."""
+        while (method := self._any_method()) not in self._kinds:
+            pass
+        return method
+
+    def _any_method(self) -> str:
         return self.random.choice(self.random.choices((FREQUENT, WRITING, RARE), (5, 4, 1.5))[0])
 
     def request(self, method: str) -> Message:
@@ -182,7 +194,7 @@ class RandomCalls:
 class JobCalls(RandomCalls):
     """Random calls that mostly build, move and delete small trees, as jobs do."""
 
-    def method(self) -> str:
+    def _any_method(self) -> str:
         return self.random.choice(JOBS if self.random.random() < 0.95 else RARE)
 
     def request(self, method: str) -> Message:
@@ -219,8 +231,12 @@ class JobCalls(RandomCalls):
 class SiteJobCalls(JobCalls):
     """The calls of jobs among default ACLs, tight quotas, storage policies and many snapshots."""
 
-    def method(self) -> str:
-        return self.random.choice(SITE_CHANGES) if self.random.random() < 0.2 else super().method()
+    def _any_method(self) -> str:
+        return (
+            self.random.choice(SITE_CHANGES)
+            if self.random.random() < 0.2
+            else super()._any_method()
+        )
 
     def request(self, method: str) -> Message:
         request, pick = super().request(method), self.random.choice
@@ -262,8 +278,10 @@ class StripedCalls(RandomCalls):
     """Random calls that also set erasure coding policies and write striped files. The NameNodes
     need `enable_striping`."""
 
-    def method(self) -> str:
-        return self.random.choice(STRIPING) if self.random.random() < 0.2 else super().method()
+    always = (*RandomCalls.always, "setErasureCodingPolicy")
+
+    def _any_method(self) -> str:
+        return self.random.choice(STRIPING) if self.random.random() < 0.2 else super()._any_method()
 
     def request(self, method: str) -> Message:
         pick, directory, file = self.random.choice, self._existing(DIRECTORY), self._existing(FILE)
@@ -296,8 +314,10 @@ class CodedJobCalls(SiteJobCalls):
     """The calls of a site's jobs in encryption zones and on striped files. The NameNodes need
     `enable_striping`, and a KMS with the ZONE_KEYS."""
 
-    def method(self) -> str:
-        return self.random.choice(CODED) if self.random.random() < 0.3 else super().method()
+    always = (*CODED, "mkdirs")
+
+    def _any_method(self) -> str:
+        return self.random.choice(CODED) if self.random.random() < 0.3 else super()._any_method()
 
     def request(self, method: str) -> Message:
         pick, directory = self.random.choice, self._existing(DIRECTORY)

@@ -20,6 +20,7 @@ from hdfsd.wire.messages import client_namenode as c
 from hdfsd.wire.messages import erasure_coding as ec
 from tests.support.fakes.small_namenode import HandlerRig, call, extended
 from tests.support.random_calls import NODES, XOR, enable_striping
+from tests.support.sizes import kinds_of
 
 BLOCK_BYTES = XOR.cell_bytes
 WRITER = "writer"
@@ -59,8 +60,10 @@ class FeatureWalk:
         self.random = Random(seed)
         self.rig = rig = rig or HandlerRig(
             dfs__storage__policy__satisfier__mode="external",
+            sizes_seed=seed,
             **keys,
         )
+        self._kinds = kinds_of(seed, WEIGHTS, always=("create", "add_block", "complete"))
         self.accepted: Counter[str] = Counter()
         self._ns, self._blocks = rig.state.namespace, rig.state.blocks
         self._number = 0
@@ -88,7 +91,7 @@ class FeatureWalk:
 
     def step(self) -> None:
         self.rig.clock.ms += 1
-        (handler,) = self.random.choices(list(WEIGHTS), list(WEIGHTS.values()))
+        handler = self.random.choice(self._kinds)
         request = self._writing(handler) or self._changing(handler) or self._setting(handler)
         if request is not None:
             self.ask(handler, request)

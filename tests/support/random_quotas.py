@@ -169,13 +169,16 @@ class QuotaWalk(FeatureWalk):
     def come_to_rest(self) -> None:
         """Closes all files, and finishes the blocks of deleted ones."""
         for _ in range(5):
-            for row in list(self._ns.open_files):
+            for row in list(filter(self._ns.is_current, self._ns.open_files)):
                 path = self._ns.path_of_row(row)
                 self.ask("recover_lease", c.RecoverLeaseRequestProto(src=path, clientName="other"))
             self.recover_blocks()
+        finished(self.rig.state.free_waiting())
         assert not self._ns.open_files
         assert not self._ns.snapshots.unfinished_blocks
 
-    def served_space(self) -> int:
-        reply = self._send("getContentSummary", c.GetContentSummaryRequestProto(path=BASE))
+    async def served_space(self) -> int:
+        request = c.GetContentSummaryRequestProto(path=BASE).SerializeToString()
+        frame = frame_of("getContentSummary", request, 0)
+        (reply,) = await self._node.exchange(self._connection, [frame])
         return c.GetContentSummaryResponseProto.FromString(reply.payload).summary.spaceConsumed

@@ -12,7 +12,8 @@ from dataclasses import dataclass, field
 from hdfsd.base.ids import ROOT_INODE_ID, Block, BlockId, GenStamp
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
-from hdfsd.namespace.apply import apply
+from hdfsd.namespace.apply import apply, free_next
+from hdfsd.namespace.state import removal
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
 from hdfsd.namespace.state.effects import (
@@ -25,12 +26,19 @@ from hdfsd.namespace.state.effects import (
 )
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, FREE, ROOT, Permission
 from hdfsd.namespace.state.tree import Namespace
+from tests.support.sizes import kinds_of, with_drawn_steps
 from tests.support.usage_from_scratch import check_usage
 
 OWNER = ops.PermissionStatus("alice", "staff", 0o644)
 ROOTS = ("/a", "/b", "/plain")
 """The first two are snapshottable."""
 BLOCK_SIZE = 100
+WEIGHTS = {
+    **dict.fromkeys(("create", "rename"), 5),
+    **dict.fromkeys(("mkdir", "delete", "snapshot"), 3),
+    **dict.fromkeys(("append", "chmod", "delete_snapshot"), 2),
+    **dict.fromkeys(("overwrite", "truncate", "cut", "concat", "replication", "rename_over"), 1),
+}
 
 
 @dataclass
@@ -78,7 +86,10 @@ class Walk:
 
     def __init__(self, seed: int) -> None:
         self.dice = random.Random(seed)
-        self.ns = Namespace(Limits(), Permission("alice", "staff", 0o755), 0)
+        self.kinds = kinds_of(seed, WEIGHTS, always=("create", "snapshot"))
+        self.ns = Namespace(
+            with_drawn_steps(Limits(), seed), Permission("alice", "staff", 0o755), 0
+        )
         self.model = Node(ROOT_INODE_ID, 0o755, children={})
         self.snapshots: dict[tuple[str, str], Node] = {}
         self.held: dict[int, int] = {}
@@ -99,6 +110,8 @@ class Walk:
     def apply(self, op: ops.EditOp) -> None:
         self.ops.append(op)
         apply_effects(apply(self.ns, op), self.held)
+        while removal.is_waiting(self.ns):
+            apply_effects(free_next(self.ns), self.held)
 
     def later(self) -> int:
         self.now_ms += 1
@@ -349,23 +362,7 @@ class Walk:
             del self.snapshots[root, name]
 
     def step(self) -> None:
-        steps = (
-            (self.step_mkdir, 3),
-            (self.step_create, 5),
-            (self.step_overwrite, 1),
-            (self.step_append, 2),
-            (self.step_truncate, 1),
-            (self.step_cut, 1),
-            (self.step_concat, 1),
-            (self.step_chmod, 2),
-            (self.step_replication, 1),
-            (self.step_delete, 3),
-            (self.step_rename, 5),
-            (self.step_rename_over, 1),
-            (self.step_snapshot, 3),
-            (self.step_delete_snapshot, 2),
-        )
-        self.dice.choices([step for step, _ in steps], [weight for _, weight in steps])[0]()
+        getattr(self, f"step_{self.dice.choice(self.kinds)}")()
 
     # ---- checks
 

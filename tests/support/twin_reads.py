@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 from collections import Counter
 from collections.abc import Iterator
 from random import Random
@@ -31,6 +32,7 @@ from tests.support.random_calls import (
 )
 from tests.support.random_features import FeatureWalk
 from tests.support.random_snapshots import Walk
+from tests.support.sizes import default_sizes, draw_default_sizes
 from tests.support.twin_seeds import KEYS, comparable
 
 READER = "10.1.2.3"
@@ -56,12 +58,16 @@ def compare_reads(seed: int) -> Counter[str]:
     """Returns how often the extension has answered each method and shown each feature."""
     keys = {**KEYS[seed % len(KEYS)], "dfs__namenode__accesstime__precision": "0"}
     keys["dfs__namenode__avoid__read__stale__datanode"] = ("false", "true")[seed % 2]
-    return asyncio.run(_Comparison(seed, ServedNameNode(extension=True, **keys)).play())
+    return asyncio.run(
+        _Comparison(seed, ServedNameNode(extension=True, sizes_seed=seed, **keys)).play()
+    )
 
 
 def compare_histories(seed: int) -> Counter[str]:
     """Compares statuses and summaries while snapshots are nested, and their directories move."""
-    return asyncio.run(_Comparison(seed, ServedNameNode(extension=True)).follow(Walk(seed)))
+    with default_sizes():
+        draw_default_sizes(seed)
+        return asyncio.run(_Comparison(seed, ServedNameNode(extension=True)).follow(Walk(seed)))
 
 
 class _Comparison:
@@ -173,10 +179,10 @@ class _Comparison:
         requests = [self._request(method, path) for path in paths]
         frames = [frame_of(method, one.SerializeToString(), n) for n, one in enumerate(requests)]
         before = node.answered_natively[method]
-        replies = node.send(await node.connect(user), frames)
+        replies = await node.exchange(await node.connect(user), frames)
         is_native = node.answered_natively[method] - before == len(frames)
         for path, request, reply in zip(paths, requests, replies, strict=True):
-            answer = self._check(method, request, user, reply)
+            answer = await self._check(method, request, user, reply)
             if answer is None:
                 self._seen["refusal"] += 1
             elif is_native:
@@ -187,16 +193,20 @@ class _Comparison:
                     method == "getContentSummary" and answer.summary.snapshotFileCount
                 )
 
-    def _check(self, method: str, request: Message, user: str, reply: Response) -> Message | None:
+    async def _check(
+        self, method: str, request: Message, user: str, reply: Response
+    ) -> Message | None:
         """Compares a reply with the answer of Python's handler. Returns None for a refusal."""
         node = self._node
         try:
             answer = node.ask(METHODS[method].handler, request, user, address=READER)
+            answer = await answer if inspect.isawaitable(answer) else answer
         except RemoteFault:
             assert reply.fault is not None, (user, request)
             return None
         expected = reply._replace(payload=answer.SerializeToString(), fault=None)
-        found, wanted = (comparable(node, method, one) for one in (reply, expected))
+        step = self._ns.sizes.located_blocks_step
+        found, wanted = (comparable(node, method, one, step=step) for one in (reply, expected))
         assert found == wanted, (user, request, found, wanted)
         return answer
 

@@ -6,8 +6,10 @@ import asyncio
 from collections import Counter
 from collections.abc import Sequence
 from random import Random
+from unittest.mock import patch
 
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
+from hdfsd.config.sizes import OFF
 from hdfsd.editlog import ops
 from hdfsd.image.load import load
 from hdfsd.image.save import save
@@ -23,7 +25,7 @@ from hdfsd.ports.audit_output import AuditOutput
 from hdfsd.rpc.client_connection import Response
 from hdfsd.sim.ports.key_provider import SimKeyProvider
 from hdfsd.standby.replay import replay
-from hdfsd.wire.messages import client_namenode
+from hdfsd.wire.messages import client_namenode, hdfs
 from tests.support import random_calls
 from tests.support.fakes.served_namenode import ServedNameNode, frame_of
 from tests.support.fakes.small_namenode import new_state
@@ -37,6 +39,7 @@ from tests.support.random_calls import (
     RandomCalls,
     StripedCalls,
 )
+from tests.support.sizes import sizes_of
 from tests.support.usage_from_scratch import check_usage
 
 RUNS = 250
@@ -68,7 +71,9 @@ def compare_calls(
     """Compares every reply, the edit log and the state; returns the NameNode with the extension."""
     keys = KEYS[seed % len(KEYS)]
     rust, python = (
-        ServedNameNode(extension=extension, audit=audit, **keys)
+        ServedNameNode(
+            extension=extension, audit=audit, sizes_seed=_sizes_seed(seed, extension), **keys
+        )
         for extension, audit in zip((True, False), audits, strict=True)
     )
     for twin in (rust, python) if striped else ():
@@ -76,12 +81,27 @@ def compare_calls(
     kind = StripedCalls if striped else JobCalls if jobs else RandomCalls
     asyncio.run(_call(kind(seed, python), rust, python))
     assert b"".join(rust.log.frames) == b"".join(python.log.frames)
-    assert rust.contents(CALL_IDS) == python.contents(CALL_IDS)
+    assert not (found := differing(rust, python)), found
     return rust
 
 
+def _sizes_seed(seed: int, extension: bool) -> object:
+    """In half of the seeds the extension has ordinary sizes, and so gets runs of calls."""
+    return None if extension and seed % 2 else (seed, extension)
+
+
 async def _call(calls: RandomCalls, *twins: ServedNameNode) -> None:
+    # Time stands still, or calls that wait for replicas would go on at different moments.
+    loop = asyncio.get_running_loop()
+    now_s = loop.time()
+    with patch.object(loop, "time", lambda: now_s):
+        await _call_in_turn(calls, twins)
+    await asyncio.gather(*(twin.server.stop() for twin in twins))
+
+
+async def _call_in_turn(calls: RandomCalls, twins: Sequence[ServedNameNode]) -> None:
     random, frames, method = calls.random, [], ""
+    step = min(twin.settings.sizes.located_blocks_step for twin in twins)
     for first_id in CALL_IDS[::CALLS_PER_RUN_MAX]:
         if not frames or random.random() > 0.05:  # Otherwise the calls are repeated.
             method = calls.method()
@@ -95,10 +115,16 @@ async def _call(calls: RandomCalls, *twins: ServedNameNode) -> None:
             random_calls.report_written(twin)
             # A node's description shows its number of blocks as of its first use.
             twin.state.blocks.statistics.datanode_report(client_namenode.ALL, twin.clock.ms)
-            answered = twin.send(await twin.connect(user), frames)
-            replies.append([comparable(twin, method, reply) for reply in answered])
-        assert replies[0] == replies[1], (user, frames)
-    await asyncio.gather(*(twin.server.stop() for twin in twins))
+            answered = await twin.exchange(await twin.connect(user), frames)
+            list(twin.state.free_waiting())
+            replies.append([comparable(twin, method, reply, step=step) for reply in answered])
+        assert replies[0] == replies[1], (user, replies, frames)
+
+
+def differing(one: ServedNameNode, other: ServedNameNode) -> dict[str, object]:
+    """Returns the parts of the state in which two NameNodes differ, with both values."""
+    mine, theirs = one.contents(CALL_IDS), other.contents(CALL_IDS)
+    return {part: (mine[part], theirs[part]) for part in mine if mine[part] != theirs[part]}
 
 
 def parameter_of(calls: RandomCalls, method: str) -> bytes:
@@ -109,9 +135,15 @@ def parameter_of(calls: RandomCalls, method: str) -> bytes:
 
 
 def comparable(
-    twin: ServedNameNode, method: str, reply: Response, address: str = "10.1.2.3"
+    twin: ServedNameNode,
+    method: str,
+    reply: Response,
+    address: str = "10.1.2.3",
+    *,
+    step: int = OFF,
 ) -> object:
-    """Without the order of equally near replicas, which is random."""
+    """Returns a reply without the order of equally near replicas, which is random. A listing is cut
+    after a file with more than `step` blocks, where a NameNode with that step ends it."""
     if reply.fault is not None:
         return reply._replace(fault=(reply.fault.wire_class, reply.fault.message))
     if method == "getBlockLocations":
@@ -120,17 +152,24 @@ def comparable(
     elif method == "getListing":
         response = client_namenode.GetListingResponseProto.FromString(reply.payload)
         files = [one.locations for one in response.dirList.partialListing]
+        if ends := [at + 1 for at, one in enumerate(files) if _block_count(one) > step]:
+            response.dirList.remainingEntries += len(files) - ends[0]
+            del response.dirList.partialListing[ends[0] :], files[ends[0] :]
     elif method == "getFileInfo":
         response, files = client_namenode.GetFileInfoResponseProto.FromString(reply.payload), []
     elif method == "create":
         response, files = client_namenode.CreateResponseProto.FromString(reply.payload), []
+    elif method == "append":
+        response, files = client_namenode.AppendResponseProto.FromString(reply.payload), []
     else:
         return reply
     assert response.IsInitialized()
     replicas = []
-    for block in (one for file in files for one in (*file.blocks, file.lastBlock)):
+    appended = [response.block] if method == "append" else []
+    for block in (*appended, *(one for file in files for one in (*file.blocks, file.lastBlock))):
         nodes = [twin.state.blocks.datanodes.get(node.id.datanodeUuid) for node in block.locs]
-        replicas.append([twin.state.blocks.locations.distance(node, address) for node in nodes])
+        if not appended:  # The pipeline of an append is not sorted by distance.
+            replicas.append([twin.state.blocks.locations.distance(node, address) for node in nodes])
         replicas.append(dict(zip(block.storageIDs, map(str, block.locs), strict=True)))
         if block.blockIndices:
             units = zip(block.blockIndices, map(str, block.blockTokens), strict=True)
@@ -140,6 +179,10 @@ def comparable(
         if block.locs:
             del block.locs[:], block.storageIDs[:]
     return reply._replace(payload=(response, replicas))
+
+
+def _block_count(located: hdfs.LocatedBlocksProto) -> int:
+    return len({one.b.blockId for one in (*located.blocks, located.lastBlock) if one.HasField("b")})
 
 
 def replay_into(standby: ServedNameNode, data: bytes, *, extension: bool) -> Counter[type]:
@@ -167,7 +210,10 @@ def compare_replay(seed: int, active: ServedNameNode) -> Counter[type]:
     blocks. Returns the kinds of ops that the extension has applied."""
     random, frames, natively = Random(seed), active.log.frames, Counter()
     blocks = [op.blocks[-1] for op in active.log.ops() if isinstance(op, ops.AddBlockOp)]
-    rust, python = (ServedNameNode(extension=each, active=False) for each in (True, False))
+    rust, python = (
+        ServedNameNode(extension=each, active=False, sizes_seed=(seed, each, "standby"))
+        for each in (True, False)
+    )
     while frames:
         count = random.choice((1, 5, 30, 200))
         data, frames = b"".join(frames[:count]), frames[count:]
@@ -176,7 +222,7 @@ def compare_replay(seed: int, active: ServedNameNode) -> Counter[type]:
                 standby.received(random_calls.written(block), "dn1")
         natively += replay_into(python, data, extension=False)
         natively -= replay_into(rust, data, extension=True)
-        assert rust.contents(CALL_IDS) == python.contents(CALL_IDS)
+        assert not (found := differing(rust, python)), found
     return natively
 
 
@@ -190,11 +236,14 @@ def compare_jobs(seed: int) -> tuple[Counter[str], Counter[type]]:
 
 def compare_site_jobs(seed: int) -> tuple[Counter[str], Counter[type]]:
     """Works like `compare_jobs` with the features of a real site, and also compares the images."""
-    twins = [ServedNameNode(extension=each, **KEYS[seed % len(KEYS)]) for each in (True, False)]
+    twins = [
+        ServedNameNode(extension=each, sizes_seed=_sizes_seed(seed, each), **KEYS[seed % len(KEYS)])
+        for each in (True, False)
+    ]
     rust, python = twins
     asyncio.run(_call(random_calls.SiteJobCalls(seed, python), *twins))
     assert b"".join(rust.log.frames) == b"".join(python.log.frames)
-    assert rust.contents(CALL_IDS) == python.contents(CALL_IDS)
+    assert not (found := differing(rust, python)), found
     assert len({b"".join(save(twin.state.namespace, ImageHeader(77, 1))) for twin in twins}) == 1
     check_usage(rust.state.namespace)
     return rust.answered_natively, compare_replay(seed, rust)
@@ -207,7 +256,13 @@ def compare_coded_jobs(
     that the extension has made, by their name and the kind of their files."""
     keys = {**KEYS[seed % len(KEYS)], STOCK_KEY: str(4 * len(CALL_IDS))}
     rust, python = twins = [
-        ServedNameNode(extension=each, audit=audit, kms=SimKeyProvider(*ZONE_KEYS), **keys)
+        ServedNameNode(
+            extension=each,
+            audit=audit,
+            kms=SimKeyProvider(*ZONE_KEYS),
+            sizes_seed=_sizes_seed(seed, each),
+            **keys,
+        )
         for each, audit in zip((True, False), audits, strict=True)
     ]
 
@@ -220,7 +275,7 @@ def compare_coded_jobs(
 
     asyncio.run(play())
     assert b"".join(rust.log.frames) == b"".join(python.log.frames)
-    assert rust.contents(CALL_IDS) == python.contents(CALL_IDS)
+    assert not (found := differing(rust, python)), found
     assert len({b"".join(save(twin.state.namespace, ImageHeader(77, 1))) for twin in twins}) == 1
     check_usage(rust.state.namespace)
     compare_replay(seed, rust)
@@ -258,7 +313,10 @@ def compare_striped(seed: int) -> int:
     compare_replay(seed, active)
     namespace, header = active.state.namespace, ImageHeader(77, active.state.applied_txid)
     check_usage(namespace)
-    image, restarted = b"".join(save(namespace, header)), new_state(active.settings)
+    image, restarted = (
+        b"".join(save(namespace, header)),
+        new_state(active.settings.with_sizes(sizes_of((seed, "restart")))),
+    )
     load(image, restarted.namespace, "image")
     for _ in restarted.load_blocks_in_steps():
         pass

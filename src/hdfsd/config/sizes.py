@@ -1,4 +1,4 @@
-"""Data. The sizes with which a NameNode chooses a batch path or ends a step of long work.
+"""Data. The sizes with which a daemon chooses a batch path or ends a step of long work.
 
 No size changes a result (P27). The simulator and the random tests draw them (`sim.drawn_sizes`), so
 that a small namespace takes the paths of a large one. Every size must work at 1 and at `OFF`.
@@ -114,9 +114,15 @@ class Sizes:
     before it is asked again, up to this number."""
     inotify_txns_step: int = 500
     inotify_read_txns: int = 5000
+    rolled_back_txns: int = 5000
+    """The edits that the rollback of a rolling upgrade reads at once."""
     recalled_txns: int = 5000
     """The first range of edits that is read for the retry cache. The range is then doubled until
     its first edits are old enough."""
+    probed_txns: int = 256
+    recalled_segments: int = 8
+    """If the last `probed_txns` fill more segments than this, the first range has only that many,
+    because each segment costs a request."""
 
     # ---- periodic work on the namespace
 
@@ -184,6 +190,36 @@ class Sizes:
     """A step also ends after this much text, because a path may have any length."""
     located_templates: int = 10_000
     """The cached locations, one for each sequence of storages. Each takes a kilobyte."""
+
+    # ---- journals and directories of segments
+
+    listed_names_step: int = 2000
+    """The files of a directory, or the segments of a manifest."""
+    kept_listing_names: int = 100
+    """The names from which the listing of a shared directory is kept."""
+    manifest_segments: int = 1000
+    """The segments of each manifest that a reader looks at."""
+    recent_segments: int = 16
+    """The newest segments, which are looked up singly because journals may have them in memory."""
+    compared_segments: int = 100
+    """The newest segments, which a JournalNode compares with its peers' even if it has them."""
+    tailed_reply_bytes: int = 4 << 20
+    """The size that a reply from a journal's memory should not exceed."""
+    joined_batch_bytes: int = 1 << 20
+    """The size from which a writer joins no more waiting batches."""
+    synced_group_bytes: int = 8 << 20
+    """The edits that one sync of a JournalNode may cover. This limits the memory of a group and the
+    delay of its first batch."""
+
+    # ---- DataNodes
+
+    replica_objects: int = 1000
+    """The replicas up to which all are kept as objects, which are faster to look up."""
+    queued_changes: int = 100_000
+    """The changes that are kept for a silent NameNode. Beyond that, a full report is cheaper."""
+    reported_changes: int = 1000
+    """The size of an incremental report, which holds the event loops of both daemons."""
+    reported_replicas_step: int = 10_000
 
     def without_batches(self) -> Sizes:
         """Returns sizes with which only the rules for single rows are used."""

@@ -182,6 +182,7 @@ class BlockPool:
             keys=self.nameservice.keys,
             lifeline=lifeline,
             repairs=RepairRequests(self.port.peers.limits.repairs),
+            sizes=settings.sizes,
         )
 
     def _client(self, address: Address, protocol: str) -> RpcClient:

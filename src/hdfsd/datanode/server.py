@@ -152,6 +152,7 @@ class DataNodeServer:
             sync_on_close=settings.sync_on_close,
             restart_ms=settings.restart_ms,
             memory=settings.memory,
+            sizes=settings.sizes,
         )
         self.disk_balancer = DiskBalancer(store, settings.disk_balancer)
         peers = self._peers(store, listener)

@@ -42,9 +42,6 @@ from hdfsd.wire.messages import Message, qjournal
 
 log = logging.getLogger(__name__)
 
-GROUP_BYTES_MAX = 8 << 20
-"""The maximum number of bytes of edits that one fsync may cover. This limits the memory of a group
-and the delay of its first batch."""
 TAILING_OFF = (
     "The journal edits cache is not enabled, which is a requirement to fetch journaled edits via"
     " RPC. Please enable it via dfs.ha.tail-edits.in-progress"
@@ -444,9 +441,9 @@ class HostedJournal:
         callers: list[JournalCaller] = []
         answers: list[tuple[JournalCaller, Reply | Refuse]] = []
         written: list[Append] = []
-        size = 0
+        size, size_max = 0, self.store.sizes.synced_group_bytes
         try:
-            while self._queue and self._queue[0][0] == "journal" and size < GROUP_BYTES_MAX:
+            while self._queue and self._queue[0][0] == "journal" and size < size_max:
                 method, request, caller = self._queue.popleft()
                 callers.append(caller)
                 for effect in step(self.acceptor, method, request):

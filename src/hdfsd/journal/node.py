@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 
 from hdfsd.base.errors import CorruptData, InconsistentStorage
 from hdfsd.base.ids import Address
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.config.web_addresses import url_of
 from hdfsd.editlog.segment import PREALLOCATION_BYTES
 from hdfsd.journal import layout
@@ -46,9 +47,11 @@ class JournalNode:
         directory_mode: int = 0o700,
         fetch_timeout_ms: int = 60_000,
         fetch_bandwidth: int = 0,
+        sizes: Sizes = ORDINARY,
     ) -> None:
         """Creates a node. `edits_dir_of` returns the base directory of a journal id. If
         `cache_bytes` is None, tailing over RPC is off."""
+        self.sizes = sizes
         self.rpc_address = Address("", 0)
         self.http_address = Address("", 0)
         self.started_wall_ms = clock.wall_ms()
@@ -108,6 +111,7 @@ class JournalNode:
             directory_mode=self._directory_mode,
             fetch_timeout_ms=self._fetch_timeout_ms,
             preallocation_bytes=self.preallocation_bytes,
+            sizes=self.sizes,
             fetch_bandwidth=self._fetch_bandwidth,
         )
         journal = HostedJournal(journal_id, store, cache=cache)

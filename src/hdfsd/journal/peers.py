@@ -10,6 +10,7 @@ from urllib.parse import quote, urlsplit
 
 from hdfsd.base.errors import ConnectFailed, HdfsdError, IOFault, JournalNotFormatted, NoSuchMethod
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Address, Epoch, StorageInfo, TxId
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.journal.catchup import PeerIdentity, PeerView
 from hdfsd.journal.state import Segment
 from hdfsd.ports.http import HttpClient
@@ -24,7 +25,6 @@ from hdfsd.wire.services import INTER_QJOURNAL_PROTOCOL, QJOURNAL_PROTOCOL
 from hdfsd.wire.storage_info import from_storage_message
 
 MANIFEST_SEGMENTS_MAX = 1_000_000
-NEWEST_SEGMENTS = 100
 REFUSAL_BYTES_MAX = 1 << 16
 _FOREIGN = StorageInfo(NAMENODE_LAYOUT_VERSION, 0, 0, "hdfsd-asks-who-you-are")
 _IDENTITY = re.compile(r"This node has namespaceId '(-?\d+) and clusterId '([^']+)'")
@@ -45,8 +45,10 @@ class Peer:
         dice: Dice,
         user: str,
         timeout_ms: int,
+        sizes: Sizes = ORDINARY,
     ) -> None:
         self.address = address
+        self._sizes = sizes
         self._journal_id = journal_id
         self._http = http
         self._timeout_ms = timeout_ms
@@ -60,7 +62,7 @@ class Peer:
     ) -> PeerView:
         """Reads the peer's manifest. Raises HdfsdError if the peer is unreachable or not formatted,
         or its answer is invalid. The view leaves out the `known` segments, except among the newest
-        NEWEST_SEGMENTS."""
+        ones."""
         request = qjournal.GetEditLogManifestRequestProto(
             jid=self._jid(), sinceTxId=since_txid, inProgressOk=True
         )
@@ -70,8 +72,8 @@ class Peer:
         rows = reply.manifest.logs
         if len(rows) > MANIFEST_SEGMENTS_MAX:
             raise IOFault(f"{self.address}: the manifest has too many segments: {len(rows)}")
-        finalized, highest, old_count = [], 0, len(rows) - NEWEST_SEGMENTS
-        async for batch in in_steps(enumerate(rows)):
+        finalized, highest, old_count = [], 0, len(rows) - self._sizes.compared_segments
+        async for batch in in_steps(enumerate(rows), self._sizes):
             for place, row in batch:
                 first, last = row.startTxId, row.endTxId
                 highest = max(highest, last)

@@ -61,6 +61,7 @@ class JournalNodeServer:
             directory_mode=settings.directory_mode,
             fetch_timeout_ms=settings.transfer_timeout_ms,
             fetch_bandwidth=settings.transfer_bandwidth,
+            sizes=settings.sizes,
         )
         self.node.configured = {one.journal_id: one.nodes for one in settings.journals}
         self.node.process_name = cache(lambda: ports.dice.token(16).hex())
@@ -138,6 +139,7 @@ class JournalNodeServer:
             dice=ports.dice,
             user=self._user,
             timeout_ms=PEER_TIMEOUT_MS,
+            sizes=self._settings.sizes,
         )
 
     def _is_own_rpc_host(self, host: str) -> bool:

@@ -17,7 +17,7 @@ from hdfsd.journal.node import JournalNode
 from hdfsd.journal.state import Segment
 from hdfsd.rpc.server import DEFERRED, Call, Deferred
 from hdfsd.storage.journal_members import LAST_TXID, WRITER_SILENCE, attach, details_in
-from hdfsd.storage.long_lists import STEP_ITEMS, in_steps
+from hdfsd.storage.long_lists import in_steps
 from hdfsd.wire.integers import uint64
 from hdfsd.wire.messages import Message, hdfs_server, qjournal
 from hdfsd.wire.storage_info import storage_message
@@ -228,6 +228,7 @@ class JournalService:
         manifest.committedTxnId = uint64(acceptor.state.committed)
         segments = acceptor.manifest(TxId(request.sinceTxId), request.inProgressOk)
         _with_record(journal, reply)
+        sizes = self._node.sizes
 
         def add(some: Iterable[Segment]) -> Message:
             for one in some:
@@ -237,11 +238,11 @@ class JournalService:
             return reply
 
         async def add_in_steps() -> Message:
-            async for some in in_steps(segments):
+            async for some in in_steps(segments, sizes):
                 add(some)
             return reply
 
-        return add(segments) if len(segments) < STEP_ITEMS else add_in_steps()
+        return add(segments) if len(segments) < sizes.listed_names_step else add_in_steps()
 
     def _note_writer(self, info: qjournal.RequestInfoProto, call: Call) -> None:
         journal = self._node.journal(info.journalId.identifier)

@@ -13,6 +13,7 @@ from contextlib import ExitStack, suppress
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import INVALID_TXID, Epoch, StorageInfo, TxId
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog import files
 from hdfsd.editlog.segment import HEADER_BYTES, PADDING, PREALLOCATION_BYTES, header
 from hdfsd.editlog.segment_end import SegmentEnd
@@ -74,7 +75,9 @@ class JournalStore:
         fetch_timeout_ms: int = 60_000,
         preallocation_bytes: int = PREALLOCATION_BYTES,
         fetch_bandwidth: int = 0,
+        sizes: Sizes = ORDINARY,
     ) -> None:
+        self.sizes = sizes
         self.root = root
         self.current = f"{root}/{layout.CURRENT}"
         self.layout_version = 0
@@ -418,7 +421,8 @@ class JournalStore:
     async def _purge(self, min_txid: TxId, open_first: TxId | None) -> None:
         spared = None if open_first is None else files.inprogress_name(open_first)
         names = self._disk.scan(self.current)
-        for name in sorted(await select(names, lambda some: files.skip_retained(some, min_txid))):
+        old = await select(names, lambda some: files.skip_retained(some, min_txid), self.sizes)
+        for name in sorted(old):
             if layout.purged(name, min_txid) and name != spared:
                 await self._disk.remove(f"{self.current}/{name}")
         for name in self._disk.list(f"{self.current}/{layout.PAXOS}"):

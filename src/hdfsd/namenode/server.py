@@ -156,6 +156,7 @@ class NameNodeServer:
             check=checker(ports.disk, snapshots, sizes=settings.sizes),
             check_received=checker(ports.disk, snapshots, is_own=False, sizes=settings.sizes),
             mode=settings.directory_mode,
+            sizes=settings.sizes,
         )
         self._copies = PeerCopies(
             settings, ports.http_client, lambda address: self._client(address, NAMENODE_PROTOCOL)

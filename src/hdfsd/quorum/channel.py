@@ -24,6 +24,7 @@ from google.protobuf.unknown_fields import UnknownFieldSet
 
 from hdfsd.base.errors import EditsCacheMiss, HdfsdError, JournalOutOfSync, RemoteFault
 from hdfsd.base.ids import INVALID_TXID, Address, Epoch, NodeId, StorageInfo, TxId
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import RpcClient
@@ -41,7 +42,6 @@ WINDOW_IN_ORDER = 2
 """The number of requests that may be unanswered: one being synced, and the next. More only add
 calls, because fewer batches are joined."""
 WINDOW_UNORDERED = 1
-JOINED_BYTES_MAX = 1 << 20
 
 BuildRequest = Callable[[qjournal.RequestInfoProto], Message]
 
@@ -107,7 +107,9 @@ class JournalChannel:
         nameservice_id: str | None,
         queue_bytes_max: int,
         write_ms: int,
+        sizes: Sizes = ORDINARY,
     ) -> None:
+        self._sizes = sizes
         self.journal = NodeId(str(address))
         self.address = address
         self.epoch = Epoch(0)
@@ -339,7 +341,7 @@ class JournalChannel:
 
     def _join_following(self, first: EncodedBatch) -> EncodedBatch:
         last, pieces, size = first, [first.data], len(first.data)
-        while self._waiting and size < JOINED_BYTES_MAX:
+        while self._waiting and size < self._sizes.joined_batch_bytes:
             following = self._waiting[0].edits
             if following is None or following.segment_txid != first.segment_txid:
                 break

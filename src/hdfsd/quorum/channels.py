@@ -109,6 +109,7 @@ class JournalChannels:
             nameservice_id=nameservice_id,
             queue_bytes_max=settings.queue_bytes_max,
             write_ms=settings.write_ms,
+            sizes=settings.sizes,
         )
         self.use(self.known.record or Membership(self.configured))
 

@@ -19,9 +19,6 @@ LAST_ANSWERS_MS = 500
 SILENT_MS = 100
 """How much longer a reader waits for the remaining journals if it has another way to read. The
 machine of a silent journal may be down, and then no error arrives."""
-FIRST_SEGMENTS = 1_000
-"""The number of segments of each manifest that a reader looks at, so that it never holds the event
-loop for long."""
 
 
 async def read_manifests(
@@ -43,10 +40,10 @@ async def read_manifests(
     if votes.verdict is not VoteResult.WON:
         silent = f"no answer in {timeout_ms} ms"
         raise QuorumLost(f"getEditLogManifest({since_txid})", votes.reasons(silent))
-    count_max = FIRST_SEGMENTS if first_only else None
+    count_max = channels.settings.sizes.manifest_segments if first_only else None
     if in_progress_ok:
         # One copy proves a finalized segment; the others are read if that copy is damaged.
-        oldest = _segments(votes, FIRST_SEGMENTS) if first_only else {}
+        oldest = _segments(votes, count_max) if first_only else {}
         sources = durable_edits.chain(since_txid, oldest, channels.copies_needed)
         proven = bool(sources) and sources[0].segment.finalized
         await channels.collect_more(votes, replies, SILENT_MS if proven else LAST_ANSWERS_MS)

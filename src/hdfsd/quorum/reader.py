@@ -37,10 +37,6 @@ log = logging.getLogger(__name__)
 
 READ_AHEAD_BYTES = 4 << 20
 """The maximum number of bytes that are read ahead from each copy of an unfinished segment."""
-REPLY_BYTES = 4 << 20
-"""The size that a reply from a journal's memory should not exceed."""
-RECENT_SEGMENTS = 16
-"""The newest segments are looked up one by one, because the journals may have them in memory."""
 
 
 class QuorumReader:
@@ -134,7 +130,9 @@ class QuorumReader:
         or the copies differ."""
         channels = self._channels
         timeout_ms, majority = channels.settings.select_streams_ms, channels.majority
-        max_txns = min(max_txns, max(1, REPLY_BYTES // self._txn_bytes))
+        max_txns = min(
+            max_txns, max(1, channels.settings.sizes.tailed_reply_bytes // self._txn_bytes)
+        )
         request = qjournal.GetJournaledEditsRequestProto(sinceTxId=since_txid, maxTxns=max_txns)
         replies = channels.read_all("getJournaledEdits", request, timeout_ms)
         votes = await channels.collect(
@@ -188,7 +186,8 @@ class QuorumReader:
                 firsts = (s.first_txid for some in manifests.values() for s in some if s.finalized)
                 raise EditsGone("the journal", held, min(firsts, default=None))
             return EditsChunk(since_txid, 0, b"", NAMENODE_LAYOUT_VERSION)
-        source, self._following = sources[0], deque(sources[1:-RECENT_SEGMENTS])
+        recent = self._channels.settings.sizes.recent_segments
+        source, self._following = sources[0], deque(sources[1:-recent])
         if source.segment.finalized:
             return await self._from_finalized(source, since_txid, max_txns)
         return await self._from_unfinished(source, since_txid, max_txns)

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import CorruptData, QuorumLost, StorageError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, NamespaceInfo, TxId
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog import files
 from hdfsd.editlog.frames import FrameScanner, Run, offset_of
 from hdfsd.editlog.segment import HEADER_BYTES
@@ -39,8 +40,6 @@ READ_ATTEMPTS_MAX = 5
 LATE_MS = 60_000
 """How late this machine may see what another one did: the longest time for which an NFS client
 keeps attributes and names by default (acregmax, acdirmax)."""
-LONG_LISTING = 100
-"""The number of names from which a listing is kept, because it costs more than to check it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,7 +69,9 @@ class DirectoryReader:
         files: SharedFiles,
         clock: Clock,
         late_ms: int = LATE_MS,
+        sizes: Sizes = ORDINARY,
     ) -> None:
+        self._sizes = sizes
         self._directory = directory
         self._current = f"{directory}/{CURRENT}"
         self._namespace = namespace
@@ -176,7 +177,7 @@ class DirectoryReader:
             raise self._unreadable(str(error)) from error
         segments = segments_of(recent_names(names, since_txid))
         listing = _Listing(segments, DurableEnd.parse(end), self._clock.now_ms())
-        self._listing = listing if len(names) >= LONG_LISTING else None
+        self._listing = listing if len(names) >= self._sizes.kept_listing_names else None
         return readable(segments, listing.end)
 
     def _check_namespace(self, version: bytes | None) -> None:

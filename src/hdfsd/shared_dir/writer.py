@@ -23,6 +23,7 @@ from typing import Any
 
 from hdfsd.base.errors import CorruptData, IOFault, QuorumLost, StorageError, ensure
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Epoch, NamespaceInfo, NodeId, TxId
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog import files
 from hdfsd.editlog.segment import PREALLOCATION_BYTES, header
 from hdfsd.ports.clock import Clock
@@ -91,10 +92,13 @@ class DirectoryJournal(DirectoryReader):
         late_ms: int = LATE_MS,
         settle_ms: int = SETTLE_MS,
         block_bytes: int = PREALLOCATION_BYTES,
+        sizes: Sizes = ORDINARY,
     ) -> None:
         """Prepares a journal that is not the writer yet. `block_bytes` is how much a segment grows
         at a time."""
-        super().__init__(directory, namespace, files=files, clock=clock, late_ms=late_ms)
+        super().__init__(
+            directory, namespace, files=files, clock=clock, late_ms=late_ms, sizes=sizes
+        )
         self._dice = dice
         self._settle_ms = settle_ms
         self._block_bytes = block_bytes

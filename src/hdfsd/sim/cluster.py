@@ -19,6 +19,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.config.settings.journalnode import JournalNodeSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.config.sizes import Sizes
 from hdfsd.failover import server as failover_server
 from hdfsd.image.load import load
 from hdfsd.image.save import save
@@ -40,10 +41,10 @@ from hdfsd.ports.forked_writer import SnapshotFailed, WrittenFile
 from hdfsd.ports.http import Handler
 from hdfsd.ports.shell import ShellResult
 from hdfsd.sim.checkers import CheckedService, InvariantChecker
+from hdfsd.sim.drawn_sizes import describe, with_drawn_sizes
 from hdfsd.sim.ports.clock import EPOCH_MS
 from hdfsd.sim.ports.coordination import LockService, SimCoordination
 from hdfsd.sim.ports.key_provider import SimKeyProvider
-from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.ports.world import Machine, Process, SimWorld
 from hdfsd.sim.restart_checks import restarted, state_differences
 from hdfsd.web.daemons.journalnode_pages import JournalNodePages
@@ -163,6 +164,8 @@ class Cluster:
         """The function to call with a NameNode's name after it has written an image."""
         self.operator_files = OperatorFiles()
         self.kms: SimKeyProvider | None = None
+        self.fixed_sizes: Sizes | None = None
+        """The sizes of all daemons in a story that measures costs. Otherwise each draws its own."""
         self.exit_ms = 0
         """The time for which a NameNode that has failed still has its ports open."""
         self._restart_ms = restart_ms
@@ -187,9 +190,18 @@ class Cluster:
 
     def _namenode_settings(self, name: str) -> NameNodeSettings:
         conf = Configuration.parse([], self.options)
-        settings = NameNodeSettings.from_configuration(conf, lambda host: host == name)
-        # A seed's few blocks then reach the columnar rules.
-        return settings.with_sizes(replace(settings.blocks.sizes, block_columns_from=2))
+        return NameNodeSettings.from_configuration(conf, lambda host: host == name)
+
+    def _sizes_of(self, process: Process) -> Sizes:
+        return self.fixed_sizes or process.machine.sizes_of(process.name)
+
+    def _with_sizes(self, settings: NameNodeSettings, process: Process) -> NameNodeSettings:
+        """Gives a NameNode its sizes. Each start draws new ones, as an upgrade may change them."""
+        if self.fixed_sizes is not None:
+            return settings.with_sizes(self.fixed_sizes)
+        drawn = with_drawn_sizes(settings, process.dice.fork("sizes"))
+        self.world.loop.note(f"sizes of {process.lane.name}: {describe(drawn.sizes, drawn.limits)}")
+        return drawn
 
     # --- the main functions of processes, like the wiring in daemons, on simulated ports ---
 
@@ -205,7 +217,7 @@ class Cluster:
             return CheckedService(node, name, self.checker)
 
         server = JournalNodeServer(
-            JournalNodeSettings.from_configuration(conf),
+            replace(JournalNodeSettings.from_configuration(conf), sizes=self._sizes_of(process)),
             process,
             make_handler=lambda node: JournalNodePages(node, process.clock).handle,
             arrives_at=lambda host, bound: host == bound,
@@ -220,7 +232,7 @@ class Cluster:
 
     async def _namenode(self, process: Process) -> None:
         name = process.machine.name
-        settings = self._settings[name]
+        settings = self._with_sizes(self._settings[name], process)
 
         def make_handler(
             context: HandlerContext, storage: NameStorage, lifecycle: Lifecycle
@@ -272,7 +284,10 @@ class Cluster:
         state = self.namenodes[name].state
         if state is None:
             return
-        if difference := state_differences(state, restarted(state, image, SimDice("restart"))):
+        loaded = restarted(state, image, self.world.dice.fork(f"{name} at {state.applied_txid}"))
+        if difference := state_differences(state, loaded):
+            limits = loaded.namespace.limits
+            self.world.loop.note(f"sizes of the restart: {describe(limits.sizes, limits)}")
             self.checker.report_violation("S5", f"in {name}, {difference}")
 
     def _written(self, name: str) -> None:

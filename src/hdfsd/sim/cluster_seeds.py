@@ -14,7 +14,8 @@ as in Hadoop, images do not contain answers.
 
 Safety is checked during the run (sim.checkers, sim.election_checks, sim.workload) and at the end.
 Liveness means that after all repairs one NameNode becomes active, a new write succeeds, the other
-NameNodes catch up, and only the controller of the active one reports that it is active.
+NameNodes catch up, all free what was deleted, and only the controller of the active one reports
+that it is active.
 """
 
 from __future__ import annotations
@@ -29,6 +30,7 @@ from hdfsd.sim import zone_client
 from hdfsd.sim.checkers import Violation, copies, differences, history, replayed
 from hdfsd.sim.cluster import INFO, JOURNAL_DIR, PAIR, Cluster, Layout
 from hdfsd.sim.cluster_faults import FAULTS, FORCED, LATER_FAULTS, ClusterFaults
+from hdfsd.sim.deletion_checks import unfinished_deletion
 from hdfsd.sim.election_checks import ElectionChecker
 from hdfsd.sim.nemesis import Pace
 from hdfsd.sim.operators import Operators
@@ -184,7 +186,6 @@ def _limits(dice: SimDice) -> dict[str, str]:
         "ha.failover-controller.graceful-fence.rpc-timeout.ms": dice.pick(("150", "600")),
         "dfs.namenode.redundancy.interval.seconds": "60s",
         "dfs.namenode.resource.check.interval": dice.pick(("150ms", "600ms")),
-        "dfs.namenode.block.deletion.increment": dice.pick(("1", "1000")),
     }
     return options
 
@@ -362,6 +363,8 @@ class ClusterRun:
                 return f"{name} is at {state.applied_txid}, not at {target}"
             if name in self.mix.layout.observers and state.ha_state is not HAState.OBSERVER:
                 return f"{name} is {state.ha_state.value}"
+            if obstacle := unfinished_deletion(state):
+                return f"in {name}, {obstacle}"
         return ""
 
     async def _rival_controllers(self, process: Process) -> str:

@@ -132,6 +132,7 @@ class DirectoryClients(JournalClients):
             late_ms=10 * self._late_ms + 10_000,
             settle_ms=2 * self._late_ms + 100,
             block_bytes=self.workload.preallocation_bytes,
+            sizes=process.machine.sizes_of("client"),
         )
 
     def start(self) -> list[asyncio.Task[None]]:

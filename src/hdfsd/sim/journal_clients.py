@@ -18,10 +18,12 @@ from hdfsd.editlog import codec, ops
 from hdfsd.editlog.frames import offset_of
 from hdfsd.ports.journal import Journal
 from hdfsd.sim.checkers import InvariantChecker, Violation
+from hdfsd.sim.drawn_sizes import some_kinds
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.ports.world import Process, SimWorld
 
 LIVENESS_S = 60
+_PAUSE, _ABANDON = "pause between two batches", "leave a segment open"
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +96,8 @@ class JournalClients:
         self.checker = InvariantChecker(world.loop, majority)
         self.checker.name_of = world.name_of
         self.record = TransactionRecord()
+        self._chances = some_kinds({_PAUSE: 70, _ABANDON: 15}, world.dice.fork("kinds"))
+        """The percentage with which a writer takes each action that the seed has not left out."""
         self.stopping = False
         """Whether writers and readers that end are no longer restarted."""
 
@@ -133,10 +137,10 @@ class JournalClients:
             count = 1 + dice.below(workload.batch_txns_max)
             waiting.append(self.write(journal, who, txid, count))
             txid = TxId(txid + count)
-            if dice.chance(0.7):
+            if dice.below(100) < self._chances.get(_PAUSE, 0):
                 await asyncio.sleep(workload.pause_ms * 2 * dice.fraction() / 1000)
         await asyncio.gather(*waiting)
-        if dice.chance(0.15):
+        if dice.below(100) < self._chances.get(_ABANDON, 0):
             raise QuorumLost("the writer leaves its segment open", {})
         await journal.finalize_segment(first, TxId(txid - 1))
         return txid

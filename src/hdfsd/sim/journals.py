@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterator
 from contextlib import suppress
+from dataclasses import replace
 
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Address, NamespaceInfo, StorageInfo
 from hdfsd.config.configuration import Configuration
@@ -81,7 +82,7 @@ class Journals(JournalClients):
                 clock=process.clock,
                 dice=process.dice,
                 user="hdfs",
-                settings=self._quorum_settings,
+                settings=replace(self._quorum_settings, sizes=process.machine.sizes_of("client")),
             ),
             process.http_client,
         )
@@ -94,7 +95,7 @@ class Journals(JournalClients):
             return self.services[name]
 
         server = JournalNodeServer(
-            self._settings[name],
+            replace(self._settings[name], sizes=process.machine.sizes_of("journalnode")),
             process,
             make_handler=lambda node: JournalNodePages(node, process.clock).handle,
             arrives_at=lambda host, bound: host == bound,

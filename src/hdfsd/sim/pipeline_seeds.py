@@ -29,6 +29,7 @@ from hdfsd.datanode.replicas import layout
 from hdfsd.sim.blocks.client import BlockClient
 from hdfsd.sim.blocks.system import simulated_system
 from hdfsd.sim.checkers import Violation
+from hdfsd.sim.drawn_sizes import some_choices
 from hdfsd.sim.nemesis import Nemesis, Pace
 from hdfsd.sim.ports.disk import DiskFaults
 from hdfsd.sim.ports.randomness import SimDice
@@ -56,6 +57,8 @@ class _Log:
     options: Mapping[str, str]
     block_bytes: int = 1 << 20
     close_chance: float = 0.0
+    syncs: Sequence[bool] = (False, True)
+    """The kinds of flushes: without and with a sync."""
     acknowledged: bytes = b""
     acknowledged_s: float = 0.0
     """The time at which the latest acknowledged write began."""
@@ -86,6 +89,8 @@ class PipelineRun(Nemesis):
             _Log("outside", dice.pick((LIKE_JAVA, {})), close_chance=0.5),
             _Log(dice.pick(SERVERS), dice.pick((LIKE_JAVA, {}))),
         ]
+        for number, log in enumerate(self._logs):
+            log.syncs = some_choices(log.syncs, dice.fork(f"kinds {number}"))
         for disk in self.cluster.disks.values():
             disk.on_rename = self._renamed
 
@@ -189,7 +194,7 @@ class PipelineRun(Nemesis):
             if closes := dice.chance(log.close_chance):
                 writer.complete()
             else:
-                writer.flush(sync=dice.chance(0.5))
+                writer.flush(sync=dice.pick(log.syncs))
             log.acknowledged, log.acknowledged_s = log.acknowledged + data, began_s
             self.counts["acknowledgements"] += 1
             self._check(log)

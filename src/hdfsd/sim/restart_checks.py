@@ -8,6 +8,7 @@ it, because DataNodes report them again.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from hdfsd.blocks.blockmap import BEING_WRITTEN
 from hdfsd.blocks.manager import BlockManager
@@ -20,6 +21,7 @@ from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, ROOT, FileRow, Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.randomness import Dice
+from hdfsd.sim.drawn_sizes import draw_limits
 
 Facts = Iterator[tuple[str, object]]
 """Pairs of a description and a value that does not depend on the order of rows."""
@@ -27,13 +29,17 @@ SHOWN_MAX = 3
 
 
 def restarted(running: NameNodeState, image: bytes, dice: Dice) -> NameNodeState:
-    """Returns the state of a NameNode with the same settings that has loaded the image."""
-    namespace = Namespace(running.namespace.limits, Permission("", "", 0), 0)
+    """Returns the state of a NameNode that has loaded the image. It has the same settings, but
+    draws its own sizes."""
+    limits = draw_limits(running.namespace.limits, dice)
+    namespace = Namespace(limits, Permission("", "", 0), 0)
     header = load(image, namespace, "the image")
     state = NameNodeState(
         info=running.info,
         namespace=namespace,
-        blocks=BlockManager(running.blocks.settings, dice, running.info),
+        blocks=BlockManager(
+            replace(running.blocks.settings, sizes=limits.sizes), dice, running.info
+        ),
         applied_txid=header.txid,
         retry_life_ms=1,
     )

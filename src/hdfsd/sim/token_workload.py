@@ -27,6 +27,7 @@ from hdfsd.namespace.state.tree import Namespace
 from hdfsd.security.tokens.delegation import TokenLifetimes, TokenRules
 from hdfsd.security.tokens.encoding import HDFS_KIND, from_proto, parse_identifier, to_proto
 from hdfsd.sim.cluster import RPC_PORT, USER, Cluster
+from hdfsd.sim.drawn_sizes import some_choices
 from hdfsd.sim.ports.world import Process
 from hdfsd.sim.workload import BACKOFF, TIMEOUT_MS, OperationCounts, proxy_of
 from hdfsd.wire.messages import Message, client_namenode, security
@@ -60,6 +61,8 @@ class TokenClient:
     async def run(self, process: Process) -> None:
         self._process, self._proxy = process, proxy_of(self._cluster, process)
         dice = process.dice
+        others = (self._renew, self._use_valid, self._cancel, self._use_cancelled)
+        kinds = [self._fetch, *some_choices(others, dice.fork("kinds"))]
         while not self._stopping:
             choices: list[Callable[[], Awaitable[None]]] = [self._fetch]
             if self._valid:
@@ -68,7 +71,7 @@ class TokenClient:
                 choices += [self._cancel]
             if self._cancelled:
                 choices += [self._use_cancelled]
-            await dice.pick(choices)()
+            await dice.pick([one for one in choices if one in kinds])()
             await asyncio.sleep(self._pause_ms * 2 * dice.fraction() / 1000)
         await self._proxy.close()
 

@@ -10,7 +10,7 @@ in a failover, gets a wrong answer.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -30,6 +30,7 @@ from hdfsd.namespace.state.tree import Namespace
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.retry import Backoff
 from hdfsd.sim.cluster import RPC_PORT, USER, Cluster
+from hdfsd.sim.drawn_sizes import some_choices
 from hdfsd.sim.ports.network import SimHost
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.ports.world import Process
@@ -42,6 +43,8 @@ TIMEOUT_MS = 2_000
 BACKOFF = Backoff(base_ms=100, max_ms=800, attempts_max=12)
 MODE = acl.FsPermissionProto(perm=0o755)
 CREATE = pb.CREATE
+
+Operation = Callable[[], Awaitable[None]]
 
 
 @dataclass(slots=True)
@@ -119,6 +122,8 @@ class Client:
         self._proxy: NameNodeProxy
         self._observers: list[RpcClient] = []
         self._dice: SimDice
+        self._kinds: list[Operation] = []
+        """The operations that this client has drawn. It leaves out the others."""
 
     def stop(self) -> None:
         """Stops after the current operation."""
@@ -126,6 +131,7 @@ class Client:
 
     async def run(self, process: Process) -> None:
         self._dice = process.dice.fork("operations")
+        self._kinds = some_choices(self._operations(), process.dice.fork("kinds"))
         self._proxy = proxy_of(self._cluster, process)
         self._observers = [
             RpcClient(
@@ -160,20 +166,30 @@ class Client:
     def _check_created(self, path: str, status: hdfs.HdfsFileStatusProto) -> None:
         """Checks the reply to a create."""
 
+    def _operations(self) -> list[Operation]:
+        """Returns all operations, each as often as it should be chosen."""
+        changes = [self._mkdirs, *(self._create, self._rename) * 2, self._delete]
+        checks = [self._check_existing, self._check_removed, self._check_unknown]
+        return [*changes, *checks]
+
     async def step(self) -> None:
-        """Runs one operation, drawn by its weight among the possible ones."""
-        choices: list[Callable[[], object]] = [self._mkdirs, self._create, self._create]
-        if self.names.existing:
-            choices += [self._delete, self._rename, self._rename, self._check_existing]
-        if self.names.removed:
-            choices += [self._check_removed]
-        if self.names.unknown:
-            choices += [self._check_unknown]
+        """Runs one operation, drawn by its weight among the possible ones. The seed has decided
+        on observers and snapshots, so their operations are never left out."""
+        needs: dict[Operation, object] = {
+            **dict.fromkeys(
+                (self._delete, self._rename, self._check_existing), self.names.existing
+            ),
+            self._check_removed: self.names.removed,
+            self._check_unknown: self.names.unknown,
+        }
+        choices = [one for one in self._kinds if needs.get(one, True)]
+        if not self.names.existing:
+            choices += [self._create]
         if self._observers and self.names.existing and self._proxy.state_id is not None:
             choices += [self._check_observer]
         if self.snapshot_checker is not None and self.names.existing:
             choices += [self._change_snapshots, self._check_snapshot]
-        await self._dice.pick(choices)()  # type: ignore[misc]
+        await self._dice.pick(choices or [self._check_existing])()
 
     # --- operations ---
 

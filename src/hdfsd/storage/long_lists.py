@@ -7,21 +7,23 @@ from collections.abc import AsyncIterator, Callable, Iterable
 from itertools import islice
 from typing import TypeVar
 
+from hdfsd.config.sizes import ORDINARY, Sizes
+
 T = TypeVar("T")
 R = TypeVar("R")
 
-STEP_ITEMS = 2_000
 
-
-async def in_steps(items: Iterable[T]) -> AsyncIterator[list[T]]:
+async def in_steps(items: Iterable[T], sizes: Sizes = ORDINARY) -> AsyncIterator[list[T]]:
     """Yields the items in batches, and lets other tasks run after each full batch."""
     rest = iter(items)
-    while batch := list(islice(rest, STEP_ITEMS)):
+    while batch := list(islice(rest, sizes.listed_names_step)):
         yield batch
-        if len(batch) == STEP_ITEMS:
+        if len(batch) == sizes.listed_names_step:
             await asyncio.sleep(0)
 
 
-async def select(items: Iterable[T], choose: Callable[[list[T]], Iterable[R]]) -> list[R]:
+async def select(
+    items: Iterable[T], choose: Callable[[list[T]], Iterable[R]], sizes: Sizes = ORDINARY
+) -> list[R]:
     """Calls `choose` for each batch of the items, and joins the results."""
-    return [one async for batch in in_steps(items) for one in choose(batch)]
+    return [one async for batch in in_steps(items, sizes) for one in choose(batch)]

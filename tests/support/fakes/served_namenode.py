@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections import Counter
 from collections.abc import Sequence
 from functools import partial
@@ -15,6 +16,7 @@ from hdfsd.namenode.calls.routed_calls import RoutedCalls
 from hdfsd.namenode.state.background_work import repeat
 from hdfsd.namenode.state.write_replies import Created, packed, unpacked
 from hdfsd.namespace.state import inode_records
+from hdfsd.namespace.state.inode import NO_ROW
 from hdfsd.ports.audit_output import AuditOutput
 from hdfsd.rpc.client_connection import ClientConnection, Response
 from hdfsd.rpc.policy import Stages
@@ -38,6 +40,7 @@ class ServedNameNode(HandlerRig):
         active: bool = True,
         audit: AuditOutput | None = None,
         kms: KeySource | None = None,
+        sizes_seed: object = None,
         **keys: str,
     ) -> None:
         self.answered_natively: Counter[str] = Counter()
@@ -46,7 +49,7 @@ class ServedNameNode(HandlerRig):
         self.longest_run = 0
         self._switch = patch.object(native, "AVAILABLE", extension)
         with self._switch:
-            super().__init__(active=active, **keys)
+            super().__init__(active=active, sizes_seed=sizes_seed, **keys)
             if kms is None:
                 handlers = run_handlers(self.context)
             else:
@@ -103,17 +106,41 @@ class ServedNameNode(HandlerRig):
         written, transport.writes = transport.writes, []
         return ClientConnection(CLIENT).receive(b"".join(written))
 
+    async def exchange(
+        self, transport: RecordingTransport, frames: Sequence[bytes]
+    ) -> list[Response]:
+        """Works like `send`, but also waits for the calls that work in steps. If calls can pause,
+        each is sent after the reply to the one before, because it could overtake that."""
+        limits = self.state.namespace.limits
+        if frames[1:] and min(limits.summary_step, limits.sizes.located_blocks_step) < 1000:
+            return [reply for one in frames for reply in await self.exchange(transport, [one])]
+        replies = self.send(transport, frames)
+        if len(replies) < len(frames):
+            with self._switch:
+                await asyncio.sleep(0)
+                while self.state.long_works:  # noqa: ASYNC110 - there is no event for this
+                    await asyncio.sleep(0)
+                for _ in range(3):  # A reply is written a few iterations after its call's end.
+                    await asyncio.sleep(0)
+            replies += self.send(transport, [])
+        return replies
+
     def contents(self, call_ids: range) -> dict[str, object]:
-        """All state, except which rows hold it."""
+        """All state, except which rows hold it. Waiting deletions are finished first."""
+        list(self.state.free_waiting())
         state, ns, blocks = self.state, self.state.namespace, self.state.blocks.blocks
         assert all(blocks.row(blocks.block_id(row)) == row for row in blocks.rows())
+
+        def parent_id(row: int) -> int:
+            return 0 if ns.parents[row] == NO_ROW else ns.ids[ns.parents[row]]
+
         return {
             "inodes": list(inode_records.all_records(ns)),
             "shared": (ns.permissions, ns.layouts),
             "children": child_ids(ns),
             "usage": sorted((ns.ids[row], use) for row, use in used_below(ns).items()),
             "versions": {
-                (ns.ids[row], ns.ids[ns.parents[row]], ns.names[row], snapshot_id): (
+                (ns.ids[row], parent_id(row), ns.names[row], snapshot_id): (
                     inode_records.record_of(ns, copy),
                     [ns.ids[child] for child in ns.children.rows.get(copy, ())],
                 )

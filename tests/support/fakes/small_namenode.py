@@ -54,6 +54,7 @@ from tests.support.datanodes import registration
 from tests.support.fakes.clocks import ManualClock
 from tests.support.fakes.kerberos import FakeLogin
 from tests.support.fakes.memory_journal import JournalContent
+from tests.support.sizes import sizes_of, with_drawn_steps
 
 T = TypeVar("T")
 POOL = "BP-1-127.0.0.1-1"
@@ -173,8 +174,14 @@ def new_state(chosen: NameNodeSettings, dice: Any | None = None) -> NameNodeStat
 class HandlerRig:
     """The handlers of an active NameNode out of safe mode, or of a standby that replays."""
 
-    def __init__(self, *, active: bool = True, ha: bool = True, **keys: str) -> None:
+    def __init__(
+        self, *, active: bool = True, ha: bool = True, sizes_seed: object = None, **keys: str
+    ) -> None:
+        """With `sizes_seed`, the NameNode draws sizes of its own."""
         self.settings = settings(ha=ha, **keys)
+        if sizes_seed is not None:
+            limits = with_drawn_steps(self.settings.limits, sizes_seed)
+            self.settings = replace(self.settings, limits=limits).with_sizes(sizes_of(sizes_seed))
         self.clock = ManualClock()
         self.state = new_state(self.settings)
         self.context = new_context(self.settings, self.state, self.clock)

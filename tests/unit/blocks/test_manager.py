@@ -11,6 +11,7 @@ from hdfsd.blocks.manager import BlockManager
 from hdfsd.compat import read_table
 from hdfsd.sim.blocks.seeds import run_seed
 from hdfsd.wire.messages import datanode
+from tests.support.sizes import draw_default_sizes, kinds_of
 from tests.unit.blocks.manager_parts.arrange import Kind
 
 # --- programs written for earlier releases ------------------------------------------------------
@@ -247,9 +248,9 @@ class Cluster:
             self.tick()
 
 
-def draw(chance):
+def draw(chance, kinds):
     """Draws a random step and its arguments."""
-    (kind,) = chance.choices(list(WEIGHTS), WEIGHTS.values())
+    kind = chance.choice(kinds)
     node, number, nameserver = chance.choice(NAMES), chance.randrange(10), chance.randrange(2)
     arguments = {
         "beat": (node,),
@@ -268,10 +269,11 @@ def draw(chance):
 @pytest.mark.parametrize("first", range(0, SEEDS, 80))
 def test_no_last_copy_is_deleted_and_all_heals(worlds, first):
     for seed in range(first, first + 80):
-        chance = random.Random(seed)
+        draw_default_sizes(seed)
+        chance, kinds = random.Random(seed), kinds_of(seed, WEIGHTS, always=("write", "beat"))
         cluster, history = Cluster(worlds, seed), []
         for _ in range(STEPS):
-            step = draw(chance)
+            step = draw(chance, kinds)
             history.append(step)
             getattr(cluster, step[0])(*step[1:])
             for what, _ in cluster.kept():

@@ -10,6 +10,7 @@ from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks.blockmap import BlockState, CorruptReason
 from hdfsd.config.sizes import ORDINARY
 from hdfsd.wire.replica_state import ReplicaState
+from tests.support.sizes import draw_default_sizes, kinds_of
 
 FINALIZED, RBW, RWR, RUR, TEMPORARY = ReplicaState
 COMPLETE, WRITING, RECOVERING, COMMITTED = BlockState
@@ -376,21 +377,21 @@ def test_messages_that_arrive_during_a_long_report_stay_queued(standby):
     assert standby.holders(during) == ["a"]
 
 
-def random_event(world, random):
+def random_event(world, random, kinds):
     """Applies one report or edit to a few blocks."""
     manager, pick = world.manager, random.choice
     number, name, storage = random.randrange(2), pick("abcd"), pick((0, 0, 0, 1))
     what = world.block(number, pick((100,) * 9 + (99,)), pick((SAME,) * 12 + (OLDER, NEWER)))
-    kind, row = random.randrange(14), manager.blocks.row(what.block_id)
-    if kind < 9:
+    kind, row = pick(kinds), manager.blocks.row(what.block_id)
+    if kind == "report":
         status = pick((world.RECEIVED,) * 4 + (world.RECEIVING, world.DELETED))
         world.change(name, status, what, storage=storage)
     elif row < 0:
         world.add_block(number, replication=pick((1, 3)), open_=True)
         manager.writes.set_expected(what.block_id, [world.storage(name) for name in "abc"])
-    elif kind < 12:
+    elif kind == "complete":
         manager.edits.update_block(16386 + number, what, what, True)
-    elif kind == 12:
+    elif kind == "heartbeat":
         world.commanded_deletions(*"abcd")
     else:
         manager.edits.remove_blocks([what.block_id])
@@ -418,6 +419,7 @@ def knowledge(world):
 def test_the_shortcut_for_ordinary_replicas_changes_no_outcome(worlds, active):
     taken = []
     for seed in range(25):
+        draw_default_sizes(seed)
         short, long = twins = worlds(active=active), worlds(active=active)
 
         def counted(*values, store=short.manager.reconciler.store_ordinary):
@@ -430,8 +432,10 @@ def test_the_shortcut_for_ordinary_replicas_changes_no_outcome(worlds, active):
         for world in twins:
             for name in "abcd":
                 world.add_node(name, storages=2)
+        weights = {"report": 9, "complete": 3, "heartbeat": 1, "delete": 1}
+        kinds = kinds_of(seed, weights, always=("report", "complete"))
         for step in range(60):
             for world in twins:
-                random_event(world, Random(seed * 100 + step))
+                random_event(world, Random(seed * 100 + step), kinds)
             assert list(knowledge(short)) == list(knowledge(long)), (seed, step)
     assert min(taken.count(True), taken.count(False)) > 50

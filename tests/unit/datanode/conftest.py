@@ -15,7 +15,6 @@ from hdfsd.base.ids import Address, Block, BlockId, GenStamp, NamespaceInfo, Sto
 from hdfsd.config.replicas.volumes import MemorySettings
 from hdfsd.config.settings.datanode import TransferSettings
 from hdfsd.datanode.namenodes.messages import extended_block_message
-from hdfsd.datanode.replicas import replica_table
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
 from hdfsd.datanode.transfer.limits import Limits
@@ -29,6 +28,7 @@ from hdfsd.security.tokens.block_keys import DataNodeKeys
 from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import Op, Stage, Status, delimited, operation, packet_header, scan_packet
+from tests.support.sizes import SetSizes
 
 NAMESPACE = NamespaceInfo(StorageInfo(-67, 42, 1_700_000_000_000, "CID-1"), "BP-1-127.0.0.1-1")
 TIMEOUT_MS = 10_000
@@ -349,9 +349,9 @@ class Lab:
 
 
 @pytest.fixture
-def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Lab]:
+def lab(tmp_path: Path, set_sizes: SetSizes) -> Iterator[Lab]:
     # These nodes keep their few replicas in columns, as large DataNodes do.
-    monkeypatch.setattr(replica_table, "OBJECTS_MAX", 0)
+    set_sizes(replica_objects=0)
     lab = Lab(tmp_path)
     yield lab
     lab.close()

@@ -20,6 +20,7 @@ from hdfsd.namespace.state.snapshot import SNAPSHOT_ID_MAX
 from tests.support.extreme_calls import EXAMPLES, LONG_MAX, OldNameNode, changes_of, image_of
 from tests.support.fakes.small_namenode import new_state
 from tests.support.random_calls import XOR, enable_striping
+from tests.support.sizes import kinds_of
 from tests.support.twin_seeds import replay_into
 
 both_ways = pytest.mark.parametrize("extension", sorted({False, native.AVAILABLE}))
@@ -69,7 +70,7 @@ def test_each_extreme_value_in_each_field(method: str) -> None:
 def test_random_sequences_of_extreme_values(seed: int) -> None:
     async def story(node: OldNameNode) -> None:
         dice = Random(seed)
-        for method in dice.choices(list(EXAMPLES), k=200):
+        for method in dice.choices(kinds_of(seed, dict.fromkeys(EXAMPLES, 1)), k=200):
             await node.attempt(method, *dice.sample(changes_of(method), dice.randrange(3)))
             if dice.random() < 0.03:
                 await node.prepare()

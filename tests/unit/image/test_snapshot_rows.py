@@ -19,6 +19,7 @@ from tests.support.contradictions import (
     view_of,
 )
 from tests.support.random_snapshots import Walk
+from tests.support.sizes import draw_default_sizes
 from tests.support.steps import finished
 
 
@@ -87,4 +88,5 @@ def test_random_contradictions(seed: int) -> None:
 @pytest.mark.parametrize("first", range(100, 1100, 100))
 def test_many_random_contradictions(first: int) -> None:
     for seed in range(first, first + 100):
+        draw_default_sizes(seed)
         check(seed)

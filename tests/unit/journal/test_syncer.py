@@ -37,6 +37,7 @@ from hdfsd.wire.messages import qjournal
 from hdfsd.wire.services import QJOURNAL_PROTOCOL
 from tests.support.edit_frames import frames
 from tests.support.real.ports import free_ports
+from tests.support.sizes import SetSizes
 from tests.support.waiting import until
 
 STORAGE = StorageInfo(-67, 4711, 1700000000000, "CID-a")
@@ -510,7 +511,7 @@ def test_a_missed_segment_is_lag_while_no_peer_supplies_it(tmp_path: Path) -> No
 
 
 def test_old_segments_are_compared_again_only_after_a_reload(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, set_sizes: SetSizes
 ) -> None:
     asked: list[int] = []
     read_segments = Peer.read_segments
@@ -532,6 +533,6 @@ def test_old_segments_are_compared_again_only_after_a_reload(
         assert rig.journal(2).lag_txns == 0
 
     monkeypatch.setattr(Peer, "read_segments", noted)
-    monkeypatch.setattr("hdfsd.journal.peers.NEWEST_SEGMENTS", 1)
-    monkeypatch.setattr("hdfsd.journal.service.STEP_ITEMS", 2)
+    set_sizes(compared_segments=1)
+    set_sizes(listed_names_step=2)
     play(tmp_path, story)

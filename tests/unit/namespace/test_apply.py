@@ -26,6 +26,7 @@ from hdfsd.namespace.state.effects import (
     ReplicationChanged,
 )
 from tests.support.odd_edits import SKIPPED_BY_HADOOP, TREE
+from tests.support.sizes import draw_default_sizes
 
 STATUS = ops.PermissionStatus("alice", "staff", 0o644)
 
@@ -353,10 +354,11 @@ def _step(world: Any, step: tuple[str, ...]) -> bool:
 
 
 @settings(derandomize=True, deadline=None, max_examples=150)
-@given(STEPS)
+@given(STEPS, st.integers(0))
 def test_tree_agrees_with_the_model_and_with_its_replay(
-    new_world: Any, steps: list[tuple[str, ...]]
+    new_world: Any, steps: list[tuple[str, ...]], sizes: int
 ) -> None:
+    draw_default_sizes(sizes)
     world, model = new_world(), Model()
     for step in steps:
         world.now_ms += 1

@@ -17,6 +17,7 @@ from hdfsd.quorum.fetch import SegmentStream
 from hdfsd.quorum.manifests import read_manifests
 from tests.support.edit_frames import frame, frames
 from tests.support.real.journal_rig import SETTINGS, Rig, play, read_all, settled, write
+from tests.support.sizes import SetSizes
 
 
 def test_one_finalized_copy_is_enough_beside_one_that_lags(tmp_path: Path) -> None:
@@ -158,11 +159,11 @@ def test_a_reader_changes_its_source_when_a_copy_fails(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("lost", range(3))
 def test_old_segments_need_one_manifest_and_survive_a_lost_journal(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, lost: int
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, set_sizes: SetSizes, lost: int
 ) -> None:
     manifests = AsyncMock(wraps=read_manifests)
     monkeypatch.setattr("hdfsd.quorum.reader.read_manifests", manifests)
-    monkeypatch.setattr("hdfsd.quorum.reader.RECENT_SEGMENTS", 1)
+    set_sizes(recent_segments=1)
 
     async def story(rig: Rig) -> None:
         journal = await rig.writer()
@@ -183,10 +184,8 @@ def test_old_segments_need_one_manifest_and_survive_a_lost_journal(
     play(tmp_path, story, tailing=False)
 
 
-def test_large_transactions_come_in_shorter_replies(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("hdfsd.quorum.reader.REPLY_BYTES", 3 * len(frame(1)))
+def test_large_transactions_come_in_shorter_replies(tmp_path: Path, set_sizes: SetSizes) -> None:
+    set_sizes(tailed_reply_bytes=3 * len(frame(1)))
 
     async def story(rig: Rig) -> None:
         journal, reader = await rig.writer(), rig.journal()

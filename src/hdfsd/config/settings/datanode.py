@@ -50,6 +50,7 @@ from hdfsd.config.silence import (
     pipeline_silence_ms,
     suspect_after_ms,
 )
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.config.web_addresses import web_addresses
 
 STORAGE_TYPES = ("DISK", "SSD", "ARCHIVE", "RAM_DISK", "PROVIDED", "NVDIMM")
@@ -186,6 +187,7 @@ class DataNodeSettings:
     supergroup: str = setting("dfs.permissions.superusergroup")
     permissions_enabled: bool = setting("dfs.permissions.enabled")
     rpc_frame_bytes_max: int = setting("ipc.maximum.data.length")
+    sizes: Sizes = ORDINARY
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> DataNodeSettings:

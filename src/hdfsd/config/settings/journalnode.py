@@ -25,6 +25,7 @@ from hdfsd.config.nameservices import (
     nameservice_ids,
 )
 from hdfsd.config.settings.metadata_scan import MetadataScanSettings
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.config.web_addresses import bound_to, web_addresses
 
 
@@ -58,6 +59,7 @@ class JournalNodeSettings:
     """The limit for the segments that others download (GetJournalEditServlet)."""
     rpc_frame_bytes_max: int = setting("ipc.maximum.data.length")
     scan: MetadataScanSettings = field(default_factory=MetadataScanSettings)
+    sizes: Sizes = ORDINARY
 
     def edits_dir_of(self, journal_id: str) -> str:
         """Returns the base directory of a journal, which itself is in `<base>/<journal_id>`."""

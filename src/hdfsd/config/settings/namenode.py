@@ -43,7 +43,7 @@ from hdfsd.config.settings.bookkeeper import BookKeeperSettings
 from hdfsd.config.settings.locks import takeover_silence_ms
 from hdfsd.config.settings.metadata_scan import MetadataScanSettings
 from hdfsd.config.settings.namespace import Limits, sizes_for
-from hdfsd.config.sizes import Sizes
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.config.web_addresses import bound_to, web_addresses
 
 IN_PROGRESS_TAIL_PERIOD_MS = 250
@@ -148,6 +148,7 @@ class QuorumSettings:
     queue_bytes_max: int
     http_connect_ms: int = setting("dfs.qjournal.http.open.timeout.ms")
     http_read_ms: int = setting("dfs.qjournal.http.read.timeout.ms")
+    sizes: Sizes = ORDINARY
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> QuorumSettings:
@@ -399,7 +400,7 @@ class NameNodeSettings:
 
     def with_sizes(self, sizes: Sizes) -> NameNodeSettings:
         limits, blocks = replace(self.limits, sizes=sizes), replace(self.blocks, sizes=sizes)
-        return replace(self, limits=limits, blocks=blocks)
+        return replace(self, limits=limits, blocks=blocks, quorum=replace(self.quorum, sizes=sizes))
 
     @property
     def uses_plain_rules(self) -> bool:

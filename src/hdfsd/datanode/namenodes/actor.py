@@ -28,6 +28,7 @@ from hdfsd.base.java.versions import require_version
 from hdfsd.base.log_backoff import Absence
 from hdfsd.config.protection.block_tokens import ENABLE_KEY
 from hdfsd.config.settings.datanode import ActorSettings
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.cache_reporter import CacheReporter
 from hdfsd.datanode.namenodes.contact import Contact
@@ -57,13 +58,6 @@ LOST_MACHINE_MS = 3_000
 LOSSY_REPEATS_MIN = 6
 """The number of retransmitted TCP segments from which a link counts as lossy. A single interruption
 causes fewer."""
-CHANGES_MAX = 100_000
-"""The number of changes that are kept for a NameNode that does not answer. Beyond that, a full
-report is cheaper."""
-CHANGES_PER_REPORT = 1_000
-"""The size of an incremental report, which holds the event loops of both daemons (P7)."""
-STEP_REPLICAS = 10_000
-"""The number of replicas of a full report that are encoded before other tasks get a turn."""
 ERROR_REPORT_MS = 2_000
 """Deadline of an error report: a DataNode that has to stop waits no longer for it."""
 COMMANDS_MAX = 10_000
@@ -139,7 +133,9 @@ class Actor:
         keys: DataNodeKeys | None = None,
         lifeline: Lifeline | None = None,
         repairs: RepairRequests | None = None,
+        sizes: Sizes = ORDINARY,
     ) -> None:
+        self._sizes = sizes
         self.node = node
         self.is_slow = False
         """Whether the NameNode counts this DataNode among the slow ones."""
@@ -224,7 +220,7 @@ class Actor:
             elif self._timer is not None and due_ms < self._schedule.next_heartbeat:
                 self._timer.cancel()
                 self._timer = self._wake_after(due_ms - now_ms)
-        if len(self._pending.changes) >= CHANGES_MAX:
+        if len(self._pending.changes) >= self._sizes.queued_changes:
             self._pending.take()
             self._schedule.full_report_wanted(self._clock.now_ms())
             self._wake.set()
@@ -457,8 +453,9 @@ class Actor:
 
     async def _report_changes(self, registered: datanode.DatanodeRegistrationProto) -> None:
         """Sends the changes that are pending now, in as many calls as necessary."""
-        for _ in range(0, len(self._pending.changes), CHANGES_PER_REPORT):
-            changes, types = self._pending.take(CHANGES_PER_REPORT), self._dataset.storage_types()
+        count = self._sizes.reported_changes
+        for _ in range(0, len(self._pending.changes), count):
+            changes, types = self._pending.take(count), self._dataset.storage_types()
             reports = self._reports
             if reports is None or reports.registered is not registered or reports.types != types:
                 self._reports = reports = messages.IncrementalReports(
@@ -545,7 +542,7 @@ class Actor:
     ) -> datanode.StorageBlockReportProto:
         """Builds the report of one storage in steps."""
         await asyncio.sleep(0)
-        first, *others = ReplicaListing.of(replicas).pieces(STEP_REPLICAS)
+        first, *others = ReplicaListing.of(replicas).pieces(self._sizes.reported_replicas_step)
         report = self._storage_report(storage, first)
         for piece in filter(None, others):
             await asyncio.sleep(0)

@@ -6,12 +6,10 @@ from collections import defaultdict
 from weakref import WeakValueDictionary
 
 from hdfsd.base.ids import BlockId
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.datanode.replicas.columns import ReplicaColumns, ReplicaListing, fits_columns
 from hdfsd.datanode.replicas.layout import directory_key
 from hdfsd.datanode.replicas.replica import Replica
-
-OBJECTS_MAX = 1000
-"""The number of replicas up to which all are kept as objects, which are faster to look up."""
 
 
 class ReplicaTable:
@@ -21,7 +19,8 @@ class ReplicaTable:
     on that to notice a replica that was deleted and copied back while they read its files.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, sizes: Sizes = ORDINARY) -> None:
+        self._sizes = sizes
         self._objects: dict[BlockId, Replica] = {}
         self._columns: defaultdict[int, dict[str, ReplicaColumns]] = defaultdict(dict)
         """The other replicas, by `directory_key` and storage id."""
@@ -47,7 +46,7 @@ class ReplicaTable:
         if block_id not in self._objects:
             self.discard(block_id)
         self._objects[block_id] = replica
-        if len(self._objects) > OBJECTS_MAX and fits_columns(replica):
+        if len(self._objects) > self._sizes.replica_objects and fits_columns(replica):
             shares = self._columns[directory_key(block_id)]
             columns = shares.get(storage_id) or ReplicaColumns.of(storage_id, [])
             shares[storage_id] = columns.adding(replica)
@@ -64,7 +63,7 @@ class ReplicaTable:
         directory or one of its blocks is known, or if there is room for them as objects."""
         shares, ids = self._columns[columns.key], set(columns.ids)
         if (
-            len(self._objects) + len(columns) <= OBJECTS_MAX
+            len(self._objects) + len(columns) <= self._sizes.replica_objects
             or columns.storage_id in shares
             or not self._objects.keys().isdisjoint(ids)
             or not all(ids.isdisjoint(other.ids) for other in shares.values())

@@ -19,6 +19,7 @@ from dataclasses import replace
 
 from hdfsd.base.errors import CorruptData, IOFault, ReplicaNotFound
 from hdfsd.base.ids import Block, BlockId
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.columns import ReplicaListing
 from hdfsd.datanode.replicas.dataset import ReplicaListener
@@ -38,7 +39,9 @@ _USUAL_CHECKSUM = ChunkChecksum()
 class ReplicaMap:
     """The replicas by block id. Callers must hold `lock`, except for the first three methods."""
 
-    def __init__(self, listener: ReplicaListener, activity: Activity | None = None) -> None:
+    def __init__(
+        self, listener: ReplicaListener, activity: Activity | None = None, sizes: Sizes = ORDINARY
+    ) -> None:
         self.lock = threading.Lock()
         self.rereads = RereadSchedule()
         """The schedule for reading corrupt replicas again."""
@@ -58,7 +61,7 @@ class ReplicaMap:
         """The replicas that the extension is writing, each with a function that brings its lengths
         up to date. Every look-up calls that function first."""
         self._listener = listener
-        self._replicas = ReplicaTable()
+        self._replicas = ReplicaTable(sizes)
         self._volumes: dict[str, Volume] = {}
         """The volumes by storage id. Failed volumes stay here, because writers that end later still
         refer to them."""

@@ -23,6 +23,7 @@ from hdfsd.base.errors import CorruptData, HdfsdError, IOFault, ReplicaNotFound,
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo
 from hdfsd.config.replicas.space import PlacementSettings
 from hdfsd.config.replicas.volumes import MemorySettings
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.columns import ReplicaListing
@@ -80,6 +81,7 @@ class Store:
         restart_ms: int = 50_000,
         memory: MemorySettings | None = None,
         sibling: Store | None = None,
+        sizes: Sizes = ORDINARY,
     ) -> None:
         """Takes over open `volumes`, which the caller closes. With `rollback`, replicas that a
         rolling upgrade moved to the trash are restored. `failures` are the volumes that could not
@@ -99,6 +101,7 @@ class Store:
             sync_on_close=sync_on_close,
             restart_ms=restart_ms,
             memory=memory,
+            sizes=sizes,
         )
         self._listener = listener
         self._rollback = rollback
@@ -111,7 +114,7 @@ class Store:
         """A lock that is held while block pools or volumes are loaded, added or removed."""
         self._membership: threading.Lock = sibling._membership if sibling else threading.Lock()
         """A lock that keeps `all_pools` unchanged while a volume fails in each of them."""
-        self._replicas = ReplicaMap(listener, sibling.activity if sibling else None)
+        self._replicas = ReplicaMap(listener, sibling.activity if sibling else None, sizes)
         self.activity: Activity = self._replicas.activity
         """The counters of the DataNode, to which the data port adds its own."""
         self.moves = ReplicaMoves(self._replicas, self._volumes, listener)

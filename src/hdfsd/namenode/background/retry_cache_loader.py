@@ -25,6 +25,7 @@ from hdfsd.base.errors import (
     RetriableError,
 )
 from hdfsd.base.ids import TxId
+from hdfsd.config.sizes import Sizes
 from hdfsd.editlog import codec
 from hdfsd.editlog.ops import EditOp, StartLogSegmentOp, TimesOp
 from hdfsd.namenode.state.state import RETRY_ENTRIES_MAX, NameNodeState
@@ -33,9 +34,6 @@ from hdfsd.ports.journal import JournalReader
 
 log = logging.getLogger(__name__)
 
-PROBED_TXNS, FIRST_SEGMENTS = 256, 8
-"""If the last PROBED_TXNS transactions fill more than FIRST_SEGMENTS segments, the first read takes
-only that many, because each segment costs a request."""
 ROLL_PERIOD_MS = 120_000
 UNPLANNED_ROLLS = 20
 """The allowance for the rolls of failovers, checkpoints and operators during a reply's lifetime."""
@@ -104,7 +102,7 @@ async def load_recent_calls(
         last_txid = state.applied_txid
     next_txid, count, undated = (
         TxId(last_txid + 1),
-        await _first_count(reader, last_txid, state.namespace.sizes.recalled_txns),
+        await _first_count(reader, last_txid, state.namespace.sizes),
         0,
     )
     gone_txid = 0  # The newest transaction known to be missing; bisection finds the others.
@@ -136,15 +134,15 @@ async def load_recent_calls(
     return last_txid + 1 - next_txid
 
 
-async def _first_count(reader: JournalReader, last_txid: TxId, usual: int) -> int:
+async def _first_count(reader: JournalReader, last_txid: TxId, sizes: Sizes) -> int:
     """Returns the number of transactions for the first read."""
-    if last_txid > PROBED_TXNS:
+    if last_txid > sizes.probed_txns:
         with suppress(CorruptData, LinkError, QuorumLost, RemoteFault):  # The read will tell.
-            found = await reader.manifest(TxId(last_txid - PROBED_TXNS))
+            found = await reader.manifest(TxId(last_txid - sizes.probed_txns))
             firsts = [one.first_txid for one in found if one.first_txid <= last_txid]
-            if len(firsts) > FIRST_SEGMENTS:
-                return last_txid + 1 - firsts[-FIRST_SEGMENTS]
-    return usual
+            if len(firsts) > sizes.recalled_segments:
+                return last_txid + 1 - firsts[-sizes.recalled_segments]
+    return sizes.recalled_txns
 
 
 async def _restore_chunk(

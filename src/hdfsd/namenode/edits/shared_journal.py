@@ -58,6 +58,7 @@ def open_journal(
             files=ports.shared_files(settings.shared_directory_timeout_ms),
             clock=ports.clock,
             dice=ports.dice,
+            sizes=settings.sizes,
         )
     if isinstance(settings.journal, BookKeeperAddress):
         return open_ledgers(settings.journal, settings, info, ports)

@@ -21,6 +21,7 @@ from hashlib import md5
 
 from hdfsd.base.errors import CorruptData, HdfsdError, LinkError, StorageError
 from hdfsd.base.ids import NamespaceInfo, TxId
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog import files
 from hdfsd.namenode.storage.damage import Damage
 from hdfsd.namenode.storage.image_check import CheckImage
@@ -34,7 +35,7 @@ from hdfsd.namenode.storage.stored_segments import (
 )
 from hdfsd.ports.disk import Disk, DiskLock
 from hdfsd.ports.forked_writer import SnapshotLost, SnapshotWriter, WrittenFile
-from hdfsd.storage.long_lists import STEP_ITEMS, select
+from hdfsd.storage.long_lists import select
 from hdfsd.storage.name_version import (
     VERSION,
     in_current_layout,
@@ -103,11 +104,13 @@ class NameStorage:
         check: CheckImage | None = None,
         check_received: CheckImage | None = None,
         mode: int = DIRECTORY_MODE,
+        sizes: Sizes = ORDINARY,
     ) -> None:
         """Keeps only the images that `check` accepts. If `check` is None, images are not
         checked. `mode` is that of the directories that are created."""
         self._disk = disk
         self.mode = mode
+        self._sizes = sizes
         self._check_received = check_received
         """The check of images from other NameNodes, if it differs from that of saved ones."""
         self._check = check
@@ -315,7 +318,7 @@ class NameStorage:
             return sorted(known)
         names = self._disk.list(current)
         found = [image.name for image in _images_in(names) if image.kind == kind]
-        if kind == IMAGE and self._locks and (known or len(names) >= STEP_ITEMS):
+        if kind == IMAGE and self._locks and (known or len(names) >= self._sizes.listed_names_step):
             self._image_names[current] = set(found)
         return found
 
@@ -591,13 +594,18 @@ class NameStorage:
         first_txid = TxId(max(0, needed - retention.extra_edits_txns))
         for directory in self.edits_dirs:
             first_txid = await purge_segments(
-                self._disk, _current(directory), needed, first_txid, retention.extra_segments_max
+                self._disk,
+                _current(directory),
+                needed,
+                first_txid,
+                retention.extra_segments_max,
+                self._sizes,
             )
         return first_txid
 
     async def _purge_images(self, current: str, oldest_kept: TxId, newest: TxId) -> None:
         """Deletes old images, and the unfinished images of processes that have died."""
-        images = await select(await names_in(self._disk, current), _images_in)
+        images = await select(await names_in(self._disk, current), _images_in, self._sizes)
         for image in sorted(images, key=lambda image: (image.kind, image.txid)):
             if image.kind == IMAGE and image.txid < oldest_kept:
                 if self._check is None or image.txid != self.last_loaded:
@@ -614,7 +622,7 @@ class NameStorage:
 
     async def segments_in_steps(self, since_txid: int) -> list[Stored]:
         """Works like `segments`, but may leave out a segment that is finalized meanwhile."""
-        return await list_segments(self._disk, self.edits_dirs, since_txid)
+        return await list_segments(self._disk, self.edits_dirs, since_txid, self._sizes)
 
     # --- failing directories ---
 

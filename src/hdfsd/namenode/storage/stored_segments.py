@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from heapq import merge
 
 from hdfsd.base.ids import TxId
+from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog import files
 from hdfsd.ports.disk import Disk
 from hdfsd.storage.long_lists import in_steps, select
@@ -26,23 +27,32 @@ async def names_in(disk: Disk, directory: str) -> list[str]:
     return await disk.in_thread(directory, lambda: list(disk.scan(directory)))
 
 
-async def list_segments(disk: Disk, directories: Iterable[str], since_txid: int) -> list[Stored]:
+async def list_segments(
+    disk: Disk, directories: Iterable[str], since_txid: int, sizes: Sizes = ORDINARY
+) -> list[Stored]:
     """Lists the segments that reach `since_txid`, in steps. A segment that is finalized meanwhile
     may be left out. Raises OSError."""
     found = {}
     for directory in list(directories):
         names = await names_in(disk, f"{directory}/{CURRENT}")
-        found[directory] = await select(names, lambda some: files.segments_in(some, since_txid))
+        found[directory] = await select(
+            names, lambda some: files.segments_in(some, since_txid), sizes
+        )
     return longest(found)
 
 
 async def purge_segments(
-    disk: Disk, current: str, needed: int, first_txid: TxId, extra_segments_max: int
+    disk: Disk,
+    current: str,
+    needed: int,
+    first_txid: TxId,
+    extra_segments_max: int,
+    sizes: Sizes = ORDINARY,
 ) -> TxId:
     """Deletes the segments that end before `first_txid`, and more if over `extra_segments_max`
     others end before `needed`. Returns the first txid that is kept."""
     runs, surplus = [], -extra_segments_max
-    async for names in in_steps(await names_in(disk, current)):
+    async for names in in_steps(await names_in(disk, current), sizes):
         found = filter(None, map(files.parse_segment, names))
         extra = [
             (one.first_txid, one.last_txid, one.name)

@@ -38,7 +38,6 @@ MARKER = "rolling-back"
 SKIPPED_IDS = 1 << 30
 """More blocks than an upgrade can have created. DataNodes may still have them: a new block must not
 get the same id and generation stamp, and they must not look like blocks from the future (P5)."""
-CHUNK_TXNS = 5000
 
 
 class RollingRollback:
@@ -142,7 +141,9 @@ class RollingRollback:
             if not isinstance(journal, DiscardingJournal):
                 raise NotBuilt("This kind of shared journal can't be rolled back")
             await journal.recover()
-            first_txid, edits = await _head_of_segment(journal, txid)
+            first_txid, edits = await _head_of_segment(
+                journal, txid, self._settings.sizes.rolled_back_txns
+            )
             await journal.discard_segments(first_txid)
         finally:
             await journal.close()
@@ -166,7 +167,9 @@ async def _nothing() -> None:
     """Does nothing, because there are no writers to wait for."""
 
 
-async def _head_of_segment(journal: Journal, txid: TxId) -> tuple[TxId, list[EditsChunk]]:
+async def _head_of_segment(
+    journal: Journal, txid: TxId, txns_max: int
+) -> tuple[TxId, list[EditsChunk]]:
     """Returns the first transaction to discard, and the transactions that must be written again:
     journals discard whole segments only, and a Hadoop standby may save its image within one."""
     segments = await journal.manifest(TxId(txid + 1))
@@ -175,7 +178,7 @@ async def _head_of_segment(journal: Journal, txid: TxId) -> tuple[TxId, list[Edi
     first_txid = next_txid = segments[0].first_txid
     found = []
     while next_txid <= txid:
-        chunk = await journal.edits(next_txid, min(CHUNK_TXNS, txid + 1 - next_txid))
+        chunk = await journal.edits(next_txid, min(txns_max, txid + 1 - next_txid))
         if not chunk.count:
             raise CorruptData("the shared journal", None, f"transaction {next_txid} is missing")
         last_txid = TxId(min(chunk.last_txid, txid))

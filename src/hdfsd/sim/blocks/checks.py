@@ -6,6 +6,7 @@
 - P8: no good replica is marked corrupt.
 - R1: a recovery finalizes no replica that was torn or damaged before the recovery began.
 - P12: `unfinished` names the work that remains after all faults have ended.
+- S2, P22: `undeleted` names what is left of deleted files.
 
 The checker reads the files itself. It also records which files the faults have damaged, because no
 system can keep a promise whose last replica is destroyed. An unfinished replica that is merely torn
@@ -26,6 +27,7 @@ from hdfsd.datanode.replicas import layout
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.sim.blocks.cluster import BlockCluster
 from hdfsd.sim.blocks.file_model import Damage
+from hdfsd.sim.deletion_checks import unfinished_deletion
 from hdfsd.sim.ports.file_pages import SECTOR_BYTES, File
 from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.messages import hdfs
@@ -320,6 +322,18 @@ class BlockChecker:
                 return f"{blocks.block(row)} is {blocks.state(row).name}"
             if obstacle := self._unfinished_block(state, row, good):
                 return obstacle
+        return ""
+
+    def undeleted(self, state: NameNodeState) -> str:
+        """Describes the first thing that is deleted, but still on a NameNode or a disk."""
+        for name in self._cluster.layout.namenodes:
+            other = self._cluster.state_of(name)
+            if other is not None and (obstacle := unfinished_deletion(other)):
+                return f"in {name}, {obstacle}"
+        for node in self._cluster.disks:
+            for replica in self.replicas_on(node):
+                if state.blocks.blocks.replica_row(replica.block_id) == NO_ROW:
+                    return f"P22: {node} keeps {replica.meta_path} of a deleted block"
         return ""
 
     def leftover(self, state: NameNodeState) -> str:

@@ -94,7 +94,7 @@ class BlockCluster(Cluster):
     async def _datanode(self, process: Process) -> None:
         System(process)
         server = self.datanodes[process.machine.name] = DataNodeServer(
-            self._datanode_settings,
+            replace(self._datanode_settings, sizes=self._sizes_of(process)),
             process,
             user=USER,
             host_name=process.machine.name,

@@ -2,8 +2,8 @@
 
 The faults are in sim.blocks.faults, the clients in sim.blocks.workload, and the checks in
 sim.blocks.file_model and sim.blocks.checks. After all faults are repaired, every recovery and
-decommission must end without a further request, every block must have its replicas, and every file
-is read.
+decommission must end without a further request, every block must have its replicas, nothing may
+be left of deleted files, and every file is read.
 
 Each seed draws the following features, and the constants named `..._CHANCE` give their shares:
 
@@ -13,7 +13,7 @@ Each seed draws the following features, and the constants named `..._CHANCE` giv
 - erasure coding of all files (sim.blocks.striped_writer, sim.blocks.group_checks);
 - disks that hang or fail in one place;
 - dfs.datanode.synconclose, with which every closed file must survive all power failures;
-- writers that delete open files;
+- writers that delete open files, and a client that deletes whole trees (sim.blocks.tree_deleter);
 - NameNodes that suspect silent DataNodes (sim.blocks.suspicion_checks);
 - clients that leave silent servers before their time-outs.
 
@@ -48,6 +48,7 @@ from hdfsd.sim.blocks.hardware import DATANODES, Hardware, draw_hardware
 from hdfsd.sim.blocks.mover import Mover
 from hdfsd.sim.blocks.striped_writer import CELL_BYTES, StripedWriter
 from hdfsd.sim.blocks.system import simulated_system
+from hdfsd.sim.blocks.tree_deleter import delete_trees
 from hdfsd.sim.blocks.workload import Workload, Writer, keep_reading
 from hdfsd.sim.checkers import Violation
 from hdfsd.sim.nemesis import Pace
@@ -65,6 +66,7 @@ TOKENS_CHANCE = 0.3
 RACKS_CHANCE = 0.4
 GROUP_RACKS_CHANCE = 0.7
 OPEN_DELETIONS_CHANCE = 0.4
+TREES_CHANCE = 0.25
 BAD_DISKS_CHANCE = 0.3
 SYNC_ON_CLOSE_CHANCE = 0.4
 SYNC_ON_CLOSE = "dfs.datanode.synconclose"
@@ -76,6 +78,7 @@ STRIPED_CHANCE = 0.2
 SUSPICION_CHANCE = 0.4
 BACKLOG_CHANCE = 0.02
 RARE_SCANS = {"dfs.datanode.directoryscan.interval": "21600"}
+REPEATED_DELETIONS = {"dfs.namenode.excess.redundancy.timeout-sec": "1"}
 LAYOUTS = (
     Layout("xor", 2, 1, CELL_BYTES),
     Layout("rs", 2, 2, CELL_BYTES),
@@ -133,6 +136,7 @@ class BlockMix:
     """The layout of all files, or None if they are replicated."""
     deletes_open_files: bool = False
     finds_leftovers: bool = False
+    deletes_trees: bool = False
 
     def has_only(self, fault: str) -> bool:
         is_alone = self.pace.faults == (fault,) and self.layout is None
@@ -143,7 +147,8 @@ class BlockMix:
         kind = self.layout.name if self.layout else f"replication {self.replications}"
         return (
             f"{self.pace.describe()}; {self.datanodes} DataNodes, {self.writers} writers,"
-            f" {kind}{', deletions of open files' * self.deletes_open_files};"
+            f" {kind}{', deletions of open files' * self.deletes_open_files}"
+            f"{', deletions of trees' * self.deletes_trees};"
             f" resets {self.network.reset_mean_ms}; {limits}"
         ) + (f"; {self.hardware.describe()}" if self.hardware else "")
 
@@ -183,6 +188,7 @@ def draw(dice: SimDice, only: tuple[str, ...] = ()) -> BlockMix:
             SAFE_MODE_THRESHOLD: (
                 "0" if set(faults) & {*DESTRUCTIVE, *DISK_FAULTS} else dice.pick(("0", "0.999"))
             ),
+            **dice.pick(({}, {}, REPEATED_DELETIONS)),
         },
     )
 
@@ -247,13 +253,14 @@ def run_seed(
     open_deletions: bool = False,
     leftovers: bool = False,
     sync_on_close: bool = False,
+    trees: bool = False,
 ) -> SeedResult:
     """Runs one seed from start to verdict, with the faults in `only` if there are any. It has block
     tokens with `tokens`, racks with `racks`, erasure-coded files with `striped`, the suspicion of
-    silent DataNodes with `suspicion`, deletions of open files with `open_deletions`, and durable
-    closes with `sync_on_close`. If the faults are drawn, it also has each of these by chance,
-    whatever others it has. With `leftovers`, the disks must in the end hold only counted replicas,
-    without directory scans."""
+    silent DataNodes with `suspicion`, deletions of open files with `open_deletions`, deletions of
+    trees with `trees`, and durable closes with `sync_on_close`. If the faults are drawn, it also
+    has each of these by chance, whatever others it has. With `leftovers`, the disks must in the end
+    hold only counted replicas, without directory scans."""
     dice = SimDice(f"blocks {seed}")
     mix, token_dice = draw(dice.fork("mix"), only), dice.fork("block tokens")
     if tokens := tokens or (not only and token_dice.chance(TOKENS_CHANCE)):
@@ -271,6 +278,8 @@ def run_seed(
         mix = replace(mix, options=mix.options | suspicion_checks.OPTIONS)
     if open_deletions or (not only and dice.fork("open files").chance(OPEN_DELETIONS_CHANCE)):
         mix = replace(mix, deletes_open_files=True)
+    if trees or (not (only or mix.layout) and dice.fork("trees").chance(TREES_CHANCE)):
+        mix = replace(mix, deletes_trees=True)
     disk_dice = dice.fork("disks")
     if sync_on_close or (not only and disk_dice.chance(SYNC_ON_CLOSE_CHANCE)):
         mix = replace(mix, options=mix.options | {SYNC_ON_CLOSE: "true"})
@@ -348,6 +357,8 @@ class BlockRun:
             name = "DFSClient_writer" if self._work.sync_on_close else "writer"
             clients = [self._start(f"{name}{n}", self._write) for n in range(self._mix.writers)]
             clients.append(self._start("reader", lambda client: keep_reading(client, self._work)))
+            if self._mix.deletes_trees:
+                clients.append(self._start(f"{name}-trees", lambda c: delete_trees(c, self._work)))
             if (hardware := self._mix.hardware) is not None:
                 clients.append(self._start("mover", lambda c: Mover(c, self._work, hardware).run()))
             await self._faults.inject_faults(
@@ -409,7 +420,7 @@ class BlockRun:
             return f"{still_open[0].path} is still open"
         if (state := self.cluster.active_state()) is None:
             return "no NameNode is active"
-        if obstacle := self._checker.unfinished(state):
+        if obstacle := self._checker.unfinished(state) or self._checker.undeleted(state):
             return obstacle
         if self._mix.finds_leftovers and (obstacle := self._checker.leftover(state)):
             return obstacle

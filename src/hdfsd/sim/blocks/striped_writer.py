@@ -58,7 +58,7 @@ class StripedWriter(Writer):
         )
 
     def _changes(self) -> list[Callable[[FileModel], None]]:
-        return [*(self._append,) * 3, self._change_snapshots, self.delete]
+        return [*(self._append,) * 3, self._change_snapshots, self.delete, self._delete_tree]
 
     def _writable(self, file: FileModel, status: Any, *, syncs_blocks: bool) -> WritableFile:
         self._file, self._last_group = file, None

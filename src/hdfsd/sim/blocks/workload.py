@@ -18,6 +18,7 @@ from hdfsd.client.file_writer import FileWriter
 from hdfsd.namenode.calls.handler_context import block_of
 from hdfsd.sim.blocks.client import BlockClient
 from hdfsd.sim.blocks.file_model import Damage, FileModel
+from hdfsd.sim.drawn_sizes import some_choices
 from hdfsd.sim.workload import MODE
 from hdfsd.wire.messages import Message, hdfs
 from hdfsd.wire.messages import client_namenode as pb
@@ -87,6 +88,7 @@ class Writer:
 
     def run(self) -> None:
         self._prepare()
+        changes = some_choices(self._changes(), self._dice.fork("kinds"))
         while not self._work.is_over:
             self.poll_recoveries()
             closed = [file for file in self.files if file.is_closed]
@@ -94,7 +96,7 @@ class Writer:
                 if len(self.files) < 2 * FILES_MAX:
                     self._create()
             else:
-                self._dice.pick(self._changes())(self._dice.pick(closed))
+                self._dice.pick(changes)(self._dice.pick(closed))
             self._work.counts["operations"] += 1
             self._pause()
 
@@ -104,6 +106,7 @@ class Writer:
             *(self._append, self._truncate) * 3,
             *(self._set_replication, self._change_snapshots) * 2,
             self.delete,
+            self._delete_tree,
         ]
 
     def _pause(self) -> None:
@@ -162,6 +165,9 @@ class Writer:
                 return
             if self._work.deletes_open_files and self._dice.chance(0.5):
                 self._work.counts["deleted open files"] += 1
+                if self._dice.chance(0.5):  # A snapshot then holds bytes of the open block.
+                    writer.update_length()
+                    self._change_snapshots(file)
                 self.delete(file)
                 writer.disconnect()
                 return
@@ -304,6 +310,22 @@ class Writer:
         self._forget([file])
         self.files.remove(file)
         self._client.insist("delete", pb.DeleteRequestProto(src=file.path, recursive=False))
+
+    def _delete_tree(self, first: FileModel) -> None:
+        """Moves closed files into nested directories, and deletes all of them with one call."""
+        files = [
+            one for one in self.files if one is first or (one.is_closed and self._dice.chance(0.7))
+        ]
+        self._forget(files)
+        directory = top = f"{self._directory}/{self._new_name()}"
+        for file in files:
+            self.files.remove(file)
+            self._client.insist(
+                "mkdirs", pb.MkdirsRequestProto(src=directory, masked=MODE, createParent=True)
+            )
+            self._client.insist("rename", pb.RenameRequestProto(src=file.path, dst=directory))
+            directory += "/d" * self._dice.below(2)
+        self._client.insist("delete", pb.DeleteRequestProto(src=top, recursive=True))
 
     def _change_snapshots(self, _: FileModel) -> None:
         if self.snapshots and (len(self.snapshots) > 1 or self._dice.chance(0.5)):

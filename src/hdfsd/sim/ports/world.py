@@ -18,7 +18,9 @@ from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
 from hdfsd.base.errors import NotBuilt
+from hdfsd.config.sizes import Sizes
 from hdfsd.ports.znodes import Znodes
+from hdfsd.sim.drawn_sizes import describe, draw_sizes
 from hdfsd.sim.ports.clock import SimClock
 from hdfsd.sim.ports.disk import DiskFaults, Platter, SimDisk
 from hdfsd.sim.ports.http import SimHttpClient, SimHttpServer
@@ -132,6 +134,15 @@ class Machine:
         self.platter = disk(world.loop, name, dice.fork("disk"), self.clock, world.disk_faults)
         self.processes: dict[Process, None] = {}
         self._started_count = 0
+        self._sizes: dict[str, Sizes] = {}
+
+    def sizes_of(self, role: str) -> Sizes:
+        """Returns the sizes of a daemon, which its first start draws and notes in the trace."""
+        if role not in self._sizes:
+            name = f"{self.name}/{role}"
+            self._sizes[role] = draw_sizes(self.world.dice.fork(f"sizes {name}"))
+            self.world.loop.note(f"sizes of {name}: {describe(self._sizes[role])}")
+        return self._sizes[role]
 
     def start(self, name: str, main: Callable[[Process], Coroutine[Any, Any, None]]) -> Process:
         """Runs `main` as a process, which ends when `main` returns or raises."""

@@ -100,6 +100,8 @@ def test_blocks_are_removed_together_as_one_by_one(worlds, active, seed):
                         blocks.mark_corrupt(part, storage, CorruptMark(CorruptReason.GEN_STAMP, 7))
             manager.redundancy.evaluate(row)
         manager.edits.remove_blocks(dice.sample(ids, 50))
+        while manager.edits.unowned:
+            manager.edits.remove_unowned()
         return (
             (len(blocks), blocks.safe_count, blocks.complete_count, blocks.corrupt_count),
             (blocks.columns(), manager.redundancy.needed.count, manager.redundancy.excess.count),

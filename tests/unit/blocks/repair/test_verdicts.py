@@ -15,6 +15,7 @@ from hdfsd.blocks.host_lists import HostEntry, HostLists
 from hdfsd.blocks.repair import redundancy
 from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.erasure.layout import BUILT_IN
+from tests.support.sizes import kinds_of
 
 NODES = [f"{rack}{number}" for rack in "abcd" for number in range(4)]
 POLICIES = [{}, {"spreads_racks": True}, {"upgrade_domains": 3}]
@@ -92,20 +93,22 @@ def history(worlds, seed, rows_min):
     nodes = [world.add_node(name, storages=2, report=False) for name in NODES]
     for name in NODES:
         report(world, dice, name, held[name])
+    weights = {"lose": 1, "leave": 1, "delete": 1, "copy": 1, "report": 4}
+    actions = kinds_of(seed, weights, always=("report",))
     for turn in range(40):
-        node, action = dice.choice(nodes), dice.randrange(8)
+        node, action = dice.choice(nodes), dice.choice(actions)
         row = dice.choice(list(manager.blocks.rows()))
         if turn == 5:
             world.activate()
-        elif action == 0:
+        elif action == "lose":
             manager.losses.remove_node(node, "it is lost")
-        elif action == 1:
+        elif action == "leave":
             hosts = [HostEntry(one.ip) for one in dice.sample(nodes, dice.randrange(4))]
             resting = [(HostEntry(one.ip), 1 << 60) for one in dice.sample(nodes, 3)]
             manager.decommission.set_lists(HostLists(excluded=hosts, maintained=resting))
-        elif action == 2:
+        elif action == "delete":
             manager.edits.remove_blocks([manager.blocks.block_id(row)])
-        elif action == 3:
+        elif action == "copy":
             manager.redundancy.expect(manager.blocks.parts(row)[0], node.writable()[:1], 0)
         else:
             report(world, dice, node.host, held[node.host])

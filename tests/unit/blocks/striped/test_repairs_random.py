@@ -6,6 +6,7 @@ import random
 
 import pytest
 
+from tests.support.sizes import kinds_of
 from tests.unit.blocks.striped.arrange import CELL, NAMES, Groups, States
 
 NODES = NAMES[:9]
@@ -20,8 +21,8 @@ def intact(world):
     return found
 
 
-def disturb(world, dice):
-    name, kind = dice.choice(NODES), dice.choice(["lose", "damage", "move", "leave", "failover"])
+def disturb(world, dice, kinds):
+    name, kind = dice.choice(NODES), dice.choice(kinds)
     units, can_spare = world.disks[name], len(intact(world)) > world.census.needed
     if kind == "failover":
         world.fail_over()
@@ -49,8 +50,9 @@ def test_no_unit_is_lost_or_wrong_and_all_work_ends(seed):
         seed=seed,
         pending_timeout_ms=9_000,
     )
+    kinds = kinds_of(seed, dict.fromkeys(("lose", "damage", "move", "leave", "failover"), 1))
     for _ in range(40):
-        disturb(world, dice)
+        disturb(world, dice, kinds)
         before = set(intact(world))
         world.run(dice.randrange(3))
         assert before <= set(intact(world))

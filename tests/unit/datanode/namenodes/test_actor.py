@@ -40,6 +40,7 @@ from hdfsd.security.tokens.block_tokens import AccessMode
 from hdfsd.wire.messages import datanode, hdfs, hdfs_server
 from hdfsd.wire.replica_state import ReplicaState
 from hdfsd.wire.services import DATANODE_PROTOCOL
+from tests.support.sizes import SetSizes
 
 Command = datanode.DatanodeCommandProto
 PORTS = messages.DataNodeAddresses("10.0.0.1", "host", 9866, 9864, 9867)
@@ -826,12 +827,14 @@ def test_unreachable_namenodes_are_retried_without_limit() -> None:
     asyncio.run(run())
 
 
-def test_large_reports_are_divided_and_lose_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_large_reports_are_divided_and_lose_nothing(
+    monkeypatch: pytest.MonkeyPatch, set_sizes: SetSizes
+) -> None:
     ids = [BlockId(number) for number in range(5)]
     replicas = [Replica(one, BLOCK.gen_stamp, ReplicaState.FINALIZED, 5, 5, "DS-1") for one in ids]
     monkeypatch.setattr(Replicas, "replicas", lambda dataset, storage_id: replicas)
-    monkeypatch.setattr("hdfsd.datanode.namenodes.actor.STEP_REPLICAS", 2)
-    monkeypatch.setattr("hdfsd.datanode.namenodes.actor.CHANGES_PER_REPORT", 2)
+    set_sizes(reported_replicas_step=2)
+    set_sizes(reported_changes=2)
 
     async def act(scene: Scene) -> None:
         await scene.one.wait(lambda: "report" in scene.one.names())

@@ -9,11 +9,11 @@ from collections import Counter
 import pytest
 
 from hdfsd.base.ids import BlockId, GenStamp
-from hdfsd.datanode.replicas import replica_table
 from hdfsd.datanode.replicas.columns import ReplicaColumns
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.replica_table import ReplicaTable
 from hdfsd.wire.replica_state import ReplicaState
+from tests.support.sizes import SetSizes
 
 IDS = [BlockId(first + n) for first in (-(1 << 63), 0, 256, 1 << 30, 1 << 63) for n in range(4)]
 
@@ -24,9 +24,9 @@ def finalized(block_id: int, storage_id: str = "a") -> Replica:
 
 @pytest.mark.parametrize("objects_max", [0, 8])
 def test_random_changes_match_a_dictionary_and_leave_snapshots_alone(
-    monkeypatch: pytest.MonkeyPatch, objects_max: int
+    set_sizes: SetSizes, objects_max: int
 ) -> None:
-    monkeypatch.setattr(replica_table, "OBJECTS_MAX", objects_max)
+    set_sizes(replica_objects=objects_max)
     dice, table, model = random.Random(1), ReplicaTable(), dict[BlockId, Replica]()
     for _ in range(600):
         block_id, storage_id, step = dice.choice(IDS), dice.choice("ab"), dice.random()
@@ -53,9 +53,9 @@ def test_random_changes_match_a_dictionary_and_leave_snapshots_alone(
 
 
 def test_a_directory_is_adopted_only_if_it_and_its_blocks_are_new(
-    monkeypatch: pytest.MonkeyPatch,
+    set_sizes: SetSizes,
 ) -> None:
-    monkeypatch.setattr(replica_table, "OBJECTS_MAX", 1)
+    set_sizes(replica_objects=1)
     table = ReplicaTable()
     table.put(finalized(1))
     offers = [(2, "a"), (3, "a"), (1, "b"), (2, "b"), (3, "b")]
@@ -66,8 +66,8 @@ def test_a_directory_is_adopted_only_if_it_and_its_blocks_are_new(
     assert table.get(BlockId(3)) is found
 
 
-def test_a_finalized_replica_takes_little_memory(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(replica_table, "OBJECTS_MAX", 10)
+def test_a_finalized_replica_takes_little_memory(set_sizes: SetSizes) -> None:
+    set_sizes(replica_objects=10)
     table, count = ReplicaTable(), 3000
     tracemalloc.start()
     try:

@@ -16,6 +16,7 @@ from tests.support.fakes.served_namenode import ServedNameNode
 from tests.support.fakes.small_namenode import CLIENT
 from tests.support.fakes.zones import Tree
 from tests.support.random_calls import damaged
+from tests.support.sizes import draw_default_sizes
 from tests.support.twin_seeds import compare_calls, compare_replay, compare_striped, replay_into
 
 pytestmark = pytest.mark.usefixtures("extension")
@@ -216,6 +217,7 @@ def test_a_damaged_log_is_applied_up_to_the_damage(fault: str) -> None:
 @pytest.mark.slow
 def test_wrong_edits_with_right_checksums_have_the_same_outcome() -> None:
     for seed in range(400):
+        draw_default_sizes(seed)
         random, frames = Random(seed), frames_of(2)
         at = random.randrange(len(frames))
         body = frames[at][5:13] + damaged(frames[at][13:-4], random)

@@ -17,6 +17,7 @@ from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.stored_segments import purge_segments
 from tests.support.edit_frames import frame
 from tests.support.fakes.small_namenode import LivingNameNode, on_virtual_time
+from tests.support.sizes import SetSizes
 
 
 @pytest.mark.parametrize(
@@ -25,14 +26,14 @@ from tests.support.fakes.small_namenode import LivingNameNode, on_virtual_time
 )
 def test_a_purge_in_steps_obeys_both_limits(
     tmp_path: Path,
-    monkeypatch: pytest.MonkeyPatch,
+    set_sizes: SetSizes,
     *,
     first_txid: TxId,
     extra_max: int,
     kept_txid: int,
     oldest: int,
 ) -> None:
-    monkeypatch.setattr("hdfsd.storage.long_lists.STEP_ITEMS", 3)
+    set_sizes(listed_names_step=3)
     disk, current = RealDisk(), str(tmp_path)
     for first in range(1, 21, 2):
         (tmp_path / files.finalized_name(first, first + 1)).touch()
@@ -40,8 +41,10 @@ def test_a_purge_in_steps_obeys_both_limits(
     assert disk.list(current) == [files.finalized_name(n, n + 1) for n in range(oldest, 21, 2)]
 
 
-def test_images_are_known_without_a_listing(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hdfsd.namenode.storage.name_directories.STEP_ITEMS", 1)
+def test_images_are_known_without_a_listing(
+    monkeypatch: pytest.MonkeyPatch, set_sizes: SetSizes
+) -> None:
+    set_sizes(listed_names_step=1)
 
     async def story(made: LivingNameNode) -> None:
         disk, storage = made.ports.disk, made.storage

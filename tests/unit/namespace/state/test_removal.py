@@ -15,6 +15,7 @@ from hdfsd.base.errors import FileNotFound, IOFault, NSQuotaExceeded
 from hdfsd.base.ids import InodeId, TxId
 from hdfsd.compat.functions import finish
 from hdfsd.config.settings.namespace import Limits
+from hdfsd.config.sizes import OFF
 from hdfsd.editlog import ops
 from hdfsd.image.save import ImageHeader, save
 from hdfsd.namespace.apply import apply, free_next
@@ -28,6 +29,7 @@ from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage import Use
 from hdfsd.sim.checkers import differences
 from tests.support.random_snapshots import OWNER, Walk, apply_effects
+from tests.support.sizes import draw_default_sizes
 from tests.support.usage_from_scratch import check_usage, used_below
 
 SSD, ALL_SSD = 1, 12
@@ -44,6 +46,7 @@ class Twins(Walk):
         self.slow = Namespace(Limits(deletion_step=step), owner, 0)
         self.slow_held: dict[int, int] = {}
         super().__init__(seed)
+        self.ns.limits = replace(self.ns.limits, deletion_step=OFF)
         self.pace = self.dice.choice((0.03, 0.3))
         self.snapshots_wanted = self.dice.choice((0.0, 0.2, 1.0))
         self.waited: Counter[str] = Counter()
@@ -149,6 +152,7 @@ def test_freeing_in_steps_and_at_once_agree(seed: int) -> None:
 def test_something_waited_in_these_walks() -> None:
     waited: Counter[str] = Counter()
     for seed in range(SEEDS):
+        draw_default_sizes(seed)
         twins = Twins(seed)
         for _ in range(120):
             twins.step()

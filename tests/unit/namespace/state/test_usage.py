@@ -21,6 +21,7 @@ from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage import Use, add
 from hdfsd.namespace.state.usage_by_type import by_type
 from hdfsd.wire.storage_policies import POLICIES
+from tests.support.sizes import kinds_of
 from tests.support.usage_from_scratch import check_usage
 
 
@@ -71,30 +72,32 @@ def test_policies_inside_of_policies(world: Any) -> None:
 def test_types_are_those_of_a_walk(seed: int, world: Any) -> None:
     """Creates, moves and deletes files and directories with and without storage policies."""
     dice, ns = random.Random(seed), world.ns
+    weights = {"mkdir": 2, "write": 2, "policy": 1, "rename": 1, "delete": 1}
+    kinds = kinds_of(seed, weights, always=("write", "policy"))
     for _ in range(60):
-        _one_change(dice, world)
+        _one_change(dice, world, kinds)
         check_usage(ns)
         for row in range(len(ns.kinds)):
             if ns.kinds[row] == DIRECTORY:
                 assert usage.types_at(ns, row, usage.below(ns, row)) == _walked(ns, row)
 
 
-def _one_change(dice: random.Random, world: Any) -> None:
+def _one_change(dice: random.Random, world: Any, kinds: list[str]) -> None:
     paths = [world.ns.path_of_row(row) for row in world.ns.subtree(ROOT) if row != ROOT]
     path = dice.choice(paths) if paths else "/"
     directory = path if world.ns.directory_row(path.rstrip("/")) >= 0 else "/"
     fresh = f"{directory.rstrip('/')}/{dice.getrandbits(40)}"
-    match dice.randrange(7):
-        case 0 | 1:
+    match dice.choice(kinds):
+        case "mkdir":
             world.mkdir(fresh)
-        case 2 | 3:
+        case "write":
             world.write(fresh, dice.randint(1, 100), replication=dice.randint(1, 4))
-        case 4 if path != "/":
+        case "policy" if path != "/":
             policy = dice.choice(("COLD", "ONE_SSD", "WARM", "HOT"))
             world.do(mutate.set_storage_policy, path, policy)
-        case 5 if path != "/" and not fresh.startswith(f"{path}/"):
+        case "rename" if path != "/" and not fresh.startswith(f"{path}/"):
             world.do(mutate.rename, path, fresh, overwrite=False)
-        case 6 if path != "/" and dice.random() < 0.5:
+        case "delete" if path != "/" and dice.random() < 0.5:
             world.do(mutate.delete, path, True)
 
 

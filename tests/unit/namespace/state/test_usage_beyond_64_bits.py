@@ -28,7 +28,7 @@ from tests.support.extreme_calls import LONG_MAX, OldNameNode, image_of
 from tests.support.fakes.served_namenode import METHODS
 from tests.support.fakes.small_namenode import extended
 from tests.support.random_calls import NODES, XOR, enable_striping
-from tests.support.sizes import SetSizes
+from tests.support.sizes import SetSizes, kinds_of
 from tests.support.steps import finished
 from tests.support.twin_seeds import replay_into
 from tests.support.usage_from_scratch import used_below
@@ -126,12 +126,14 @@ def test_open_files_are_counted_limited_and_forgotten(extension: bool) -> None:
     asyncio.run(story())
 
 
-async def random_change(node: OldNameNode, dice: Random, files: list[str], number: int) -> None:
+async def random_change(
+    node: OldNameNode, dice: Random, files: list[str], number: int, kinds: list[int]
+) -> None:
     """Makes one change, which the NameNode may refuse."""
     new = f"{dice.choice(DIRECTORIES)}/{number}"
     old, top = dice.choice(files or [new]), dice.choice(("/a", "/c"))
     lengths = [dice.choice((7, BLOCK_BYTES_MAX, BLOCK_BYTES_MAX))] * dice.choice((1, 2, 18))
-    match dice.randrange(14):
+    match dice.choice(kinds):
         case 0 | 1 | 2:
             await write(node, new, lengths, replication=REPLICATION_MAX)
         case 3:
@@ -184,8 +186,9 @@ def test_random_changes_of_huge_files(seed: int, set_sizes: SetSizes) -> None:
             await node.must("mkdirs", src=path)
         for top in ("/a", "/c"):
             await node.must("allowSnapshot", snapshotRoot=top)
+        kinds = kinds_of(seed, dict.fromkeys(range(14), 1), always=(0, 1, 2))
         for number in range(80):
-            await random_change(node, dice, files, number)
+            await random_change(node, dice, files, number, kinds)
             largest = max(largest, usage.below(ns, ROOT).space)
             for path, summary in images_agree(node) if number % 10 == 9 else ():
                 assert (await ask(node, "getContentSummary", path=path)).summary == summary

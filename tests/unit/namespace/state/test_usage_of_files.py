@@ -35,7 +35,9 @@ def _is_native(seed: int) -> bool:
 async def _play(seed: int, *, tight: bool) -> Counter[str]:
     captures = ("true", "false")[seed // 2 % 2]
     node = ServedNameNode(
-        extension=_is_native(seed), dfs__namenode__snapshot__capture__openfiles=captures
+        extension=_is_native(seed),
+        sizes_seed=seed,
+        dfs__namenode__snapshot__capture__openfiles=captures,
     )
     walk = QuotaWalk(seed, node, await node.connect("hdfs"), tight=tight)
     for turn in range(8):
@@ -45,16 +47,23 @@ async def _play(seed: int, *, tight: bool) -> Counter[str]:
             walk.step()
         walk.come_to_rest()
         if not tight:
-            found = spaces_of_root(node.state.namespace) | {"served": walk.served_space()}
+            found = spaces_of_root(node.state.namespace) | {"served": await walk.served_space()}
             assert found == dict.fromkeys(found, occupied(node.state.blocks.blocks))
     await node.server.stop()
-    return walk.refused if tight else node.answered_natively
+    limits = node.state.namespace.limits
+    # The extension leaves a summary to Python if it takes more than one step.
+    if (
+        _is_native(seed)
+        and not tight
+        and min(limits.summary_step, limits.sizes.native_summary_step) > 999
+    ):
+        assert node.answered_natively["getContentSummary"]
+    return walk.refused
 
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_root_is_charged_for_the_blocks_of_random_calls(seed: int) -> None:
-    natively = asyncio.run(_play(seed, tight=False))
-    assert not _is_native(seed) or natively["getContentSummary"]
+    asyncio.run(_play(seed, tight=False))
 
 
 @pytest.mark.parametrize(
