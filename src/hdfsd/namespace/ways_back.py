@@ -101,6 +101,7 @@ def ops_to_skip(ns: Namespace, now_ms: int, secret: bytes, reported_stamp: int =
     inodes = skipped_inodes(ns) + inode_id - ns.last_inode_id
     gap = StampGap(ns.gen_stamp, stamp, way.appends_end, way.truncated, skipped_inodes=inodes)
     path = f"/.hdfsd-skipped-ids-{inode_id}"
+    user, group, _ = ns.permissions[ns.perms[ROOT]]  # There may be no room for new names.
     return [
         way.op,
         _set_gaps([*gaps_of(ns), gap][-GAPS_MAX:]),
@@ -108,7 +109,7 @@ def ops_to_skip(ns: Namespace, now_ms: int, secret: bytes, reported_stamp: int =
         ops.AllocateBlockIdOp(FIRST_BLOCK_ID + _beyond(ns.last_block_id - FIRST_BLOCK_ID, stamp)),
         ops.AllocateBlockIdOp(_FIRST_GROUP_ID + groups * UNITS_MAX),
         # No edit sets the remaining counters, so an inode and a token are created and removed.
-        ops.MkdirOp(inode_id, path, 0, 0, ops.PermissionStatus(OWNER, OWNER, 0)),
+        ops.MkdirOp(inode_id, path, 0, 0, ops.PermissionStatus(user, group, 0)),
         ops.DeleteOp(path, 0),
         *_ops_to_skip_tokens(ns, now_ms, secret),
         SKIPPED,

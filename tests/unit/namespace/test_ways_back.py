@@ -8,6 +8,7 @@ from hdfsd.editlog import codec
 from hdfsd.editlog.limits import check_loadable
 from hdfsd.namespace import ways_back
 from hdfsd.namespace.apply import apply
+from hdfsd.namespace.state import stored_names
 from tests.support.aged.history import CHANGED_MS, DAY_MS, History
 
 
@@ -26,3 +27,11 @@ def test_an_old_cluster_skips_often_within_its_limits_also_with_a_wrong_clock(st
     assert ns.retained.delegation_key_id in ns.retained.delegation_keys
     assert kept == (ns.inode_count, ns.mtimes[0], ns.retained.delegation_tokens)
     assert len(ways_back.gaps_of(ns)) == ways_back.GAPS_MAX
+
+
+def test_the_skip_needs_no_room_for_new_names(monkeypatch):
+    monkeypatch.setattr(stored_names, "NAMES_MAX", 1)
+    ns = History(files=1, snapshots=0, tokens=0).namespace(CHANGED_MS)
+    assert ns.stored_names.is_any_full
+    for op in ways_back.ops_to_skip(ns, CHANGED_MS, b"secret"):
+        ns.stored_names.check(op)
