@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, Protocol
 
 from hdfsd.base import native
-from hdfsd.base.errors import HdfsdError, IllegalArgument, InvariantBroken, StandbyError
+from hdfsd.base.errors import IllegalArgument, InvariantBroken, StandbyError
 from hdfsd.base.ids import InodeId, NamespaceInfo, TxId
 from hdfsd.base.priorities import Scheduler
 from hdfsd.blocks import events
@@ -81,11 +81,10 @@ def _new_retry_cache(
     return RetryCache(life_ms=life_ms, entries_max=RETRY_ENTRIES_MAX, sizes=sizes)
 
 
-def _stop_if_unexpected(change: str, error: Exception) -> None:
-    """Raises InvariantBroken if a bug has interrupted a change. Otherwise a call would only fail,
-    and the NameNode would go on with a state that its edits do not describe."""
-    if not isinstance(error, HdfsdError):
-        raise InvariantBroken(f"P4: {change} failed half-way: {error!r}") from error
+def _half_done(change: str, error: Exception) -> InvariantBroken:
+    """Returns the error that ends a NameNode whose change was interrupted. Otherwise a call would
+    only fail, and the NameNode would go on with a state that its edits do not describe."""
+    return InvariantBroken(f"P4: {change} failed half-way: {error!r}")
 
 
 class NameNodeState:
@@ -226,8 +225,7 @@ class NameNodeState:
             try:
                 self._apply(op, now_ms, is_strict=type(op) is not CloseOp)
             except Exception as error:
-                _stop_if_unexpected(op.NAME, error)
-                raise
+                raise _half_done(op.NAME, error) from error
             self.applied_txid = log.append(frame)
 
     def replay(self, op: EditOp, txid: TxId, now_ms: int) -> None:
@@ -291,8 +289,7 @@ class NameNodeState:
                     case _:
                         self._update_blocks(effect)
         except Exception as error:
-            _stop_if_unexpected("freeing deleted inodes", error)
-            raise
+            raise _half_done("freeing deleted inodes", error) from error
 
     def _apply(self, op: EditOp, now_ms: int, *, is_strict: bool = False) -> None:
         """Applies an op. With `is_strict`, it raises InvariantBroken afterwards if the op was
