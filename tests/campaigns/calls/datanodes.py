@@ -108,6 +108,7 @@ class DataNodes:
     def cache_blocks(self, namenode: NameNode) -> None:
         """Caches exactly the blocks that the NameNode asks for now, and reports them."""
         caching, now_ms = namenode.state.caching, namenode.site.clock.now_ms()
+        assert not caching.commands("unknown", now_ms)
         with suppress(IOFault):
             caching.report(datanode.CacheReportRequestProto(registration=registration("new", 9)))
             assert not caching.settings.enabled, "the report of an unknown DataNode is accepted"

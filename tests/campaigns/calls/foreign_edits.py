@@ -179,8 +179,10 @@ async def go_back_in_time(cluster: Cluster) -> None:
         for more_bytes, stamp in ((5, discarded_stamp), (0, discarded_stamp + 1)):
             replica = Block(last.block_id, last.num_bytes + more_bytes, stamp)
             cluster.datanodes.store([cluster.active], "dn1-s0", replica, is_finished=True)
+            steps = discarded_history.cut_grown_replicas(state, wall_ms, lambda _: None)
+            next(steps, None)
             await cluster.call(dice.pick(("append", "append", "truncate", "delete")), src=path)
-            await cluster.active.monitors.check_leases()
+            list(steps)
     if dice.chance(0.3):  # This replica reveals a way back that no command has announced.
         replica = Block(ns.last_block_id + 1, 5, ns.gen_stamp + 100)
         cluster.datanodes.store([cluster.active], "dn1-s0", replica, is_finished=True)

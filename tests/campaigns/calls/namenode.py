@@ -15,7 +15,7 @@ from unittest.mock import patch
 import pytest
 
 from hdfsd.base import native
-from hdfsd.base.errors import RemoteFault, StandbyError
+from hdfsd.base.errors import InvariantBroken, RemoteFault, StandbyError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.config.settings.namenode import NameNodeSettings
@@ -226,6 +226,7 @@ class NameNode:
 
     async def activate(self) -> None:
         self.replay()
+        self.recall_calls()
         state, now_ms = self.state, self.site.clock.now_ms()
         list(state.blocks.lifecycle.replay_backlog())
         state.log, state.ha_state = self.site.journal, HAState.ACTIVE
@@ -239,7 +240,11 @@ class NameNode:
         with self.switch():
             runs = run_handlers(self.context, self.monitors.file_keys.take)
         self._server.policy.stages = Stages(
-            runs=runs, repeat=partial(repeat, state), run_key=run_key, runs_mix_users=True
+            check_state=gate_for(state.ha_state, allow_stale_reads=False),
+            runs=runs,
+            repeat=partial(repeat, state),
+            run_key=run_key,
+            runs_mix_users=True,
         )
         self._network = OneAddress()
         await self._server.start(self._network, self._network.address)
@@ -261,9 +266,12 @@ class NameNode:
         self.state.blocks.lifecycle.become_standby()
 
     def require_read_only(self) -> None:
-        """Checks that a standby refuses a late change, and reads unless they may be stale."""
+        """Checks that a standby refuses a late change, an edit after a gap, and reads unless they
+        may be stale."""
         with pytest.raises(StandbyError):
             self.state.commit([ops.DeleteOp("/a", 0)], 0)
+        with pytest.raises(InvariantBroken, match="txid"):
+            self.state.replay(ops.DeleteOp("/a", 0), TxId(self.state.applied_txid + 2), 0)
         allows_stale = self._dice.chance(0.5)
         gate = gate_for(self.state.ha_state, allow_stale_reads=allows_stale)
         with nullcontext() if allows_stale else pytest.raises(StandbyError):

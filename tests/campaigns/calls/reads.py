@@ -76,7 +76,10 @@ def _without_replicas(reply: Message) -> Message:
         if isinstance(part, hdfs.HdfsFileStatusProto) and part.fileType == part.IS_DIR:
             part.access_time = 0  # A restart loses it, as in Hadoop.
         elif isinstance(part, hdfs.LocatedBlocksProto):
-            part.isLastBlockComplete &= not part.underConstruction
+            part.isLastBlockComplete = False
+            if not part.underConstruction:  # See `views._without_empty_block`.
+                part.ClearField("lastBlock")
+                del part.blocks[sum(one.offset < part.fileLength for one in part.blocks) :]
         elif isinstance(part, hdfs.LocatedBlockProto):
             block_id, offset = part.b.blockId, part.offset
             part.Clear()
