@@ -176,7 +176,8 @@ class UnderConstruction:
     def _sort_out(self, gen_stamp: int, keeps_newer: bool) -> None:
         for replica in self.replicas:
             if replica.reported and replica.gen_stamp < gen_stamp:
-                self.outdated = [r for r in self.outdated if r.storage is not replica.storage]
+                node = replica.storage.node
+                self.outdated = [r for r in self.outdated if r.storage.node is not node]
                 self.outdated.append(replica)
         self.replicas = [
             r

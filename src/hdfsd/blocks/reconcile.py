@@ -114,6 +114,8 @@ class Reconciler:
         self.queued_messages.supersede(storage, block.block_id)
         storage.deleted_replicas.discard(block.block_id)
         storage.node.invalidate.stop_awaiting(block.block_id)
+        if 0 < _doomed_stamp(storage, block.block_id) < block.gen_stamp:
+            storage.node.invalidate.discard(block.block_id)
         if bad is not None:
             self._redundancy.mark_corrupt(row, storage, block, bad)
         elif self._is_being_written(row, state):
@@ -418,8 +420,7 @@ class Reconciler:
                 self._redundancy.removals.delete_unfinished(storage, old.block(block_id))
             elif not self._blocks.is_complete(row):
                 self._blocks.open[row].outdated.insert(0, old)
-            elif not (storage.failed or storage.node.invalidate.get(block_id)):
-                # A queued deletion stems from a report, and so has the replica's true stamp.
+            elif not storage.failed and _doomed_stamp(storage, block_id) < old.gen_stamp:
                 holders = [holder.node.uuid for holder in self._blocks.holders(row)]
                 if storage.node.registered and storage.node.uuid not in holders:
                     replica = replace(self._blocks.block(row), gen_stamp=GenStamp(old.gen_stamp))
@@ -532,6 +533,13 @@ class Reconciler:
             return False
         scan.add(row)
         return True
+
+
+def _doomed_stamp(storage: Storage, block_id: BlockId) -> int:
+    """Returns the generation stamp of the deletion that waits for the storage's DataNode, or 0.
+    The stamp of a replica only rises, so the highest one that is known for it is the true one."""
+    deletion = storage.node.invalidate.get(block_id)
+    return deletion[1] if deletion else 0
 
 
 def _may_continue(storage: Storage, scan: Scan) -> bool:

@@ -32,13 +32,9 @@ def paths(namenode: NameNode, kind: int, below: str = "/") -> list[str]:
 
 
 def _some(cluster: Cluster, kind: int) -> str:
-    """Prefers the files that are being written, truncated or cut back, and their directories."""
-    ns, blocks = cluster.leader.state.namespace, cluster.leader.blocks
-    grown = [
-        ns.row_of(blocks.status.inode_of(one) or 0) for one in blocks.reconciler.grown.block_ids
-    ]
-    rows = sorted(row for row in (*ns.open_files, *grown) if row > 0 and ns.is_current(row))
-    if rows and cluster.dice.chance(0.5):
+    """Prefers the files that are being written or truncated, and their directories."""
+    ns = cluster.leader.state.namespace
+    if cluster.dice.chance(0.5) and (rows := sorted(filter(ns.is_current, ns.open_files))):
         row = cluster.dice.pick(rows)
         return ns.path_of_row(row if kind == FILE else ns.parents[row])
     return cluster.dice.pick(paths(cluster.leader, kind) or ["/missing"])
@@ -117,10 +113,7 @@ def set_storage_policy(cluster: Cluster, active: NameNode) -> None:
 
 
 def create_snapshot(cluster: Cluster, active: NameNode) -> None:
-    name = f"s{next(cluster.names)}"
-    active.ask("allowSnapshot", pb.AllowSnapshotRequestProto(snapshotRoot="/"))
-    active.ask("createSnapshot", pb.CreateSnapshotRequestProto(snapshotRoot="/", snapshotName=name))
-    cluster.snapshots.append(name)
+    cluster.create_snapshot(active)
 
 
 def delete_snapshots(cluster: Cluster, active: NameNode) -> None:
@@ -129,12 +122,6 @@ def delete_snapshots(cluster: Cluster, active: NameNode) -> None:
             snapshotRoot="/", snapshotName=cluster.snapshots.pop()
         )
         active.ask("deleteSnapshot", request)
-
-
-def archive(cluster: Cluster, active: NameNode) -> None:
-    """Leaves a file or directory to a snapshot, also one that is being written."""
-    create_snapshot(cluster, active)
-    delete(cluster, active)
 
 
 def report_bad_replica(cluster: Cluster, active: NameNode) -> None:
@@ -228,7 +215,6 @@ WEIGHTS: dict[Callable[[Cluster, NameNode], None], int] = {
     set_storage_policy: 1,
     create_snapshot: 2,
     delete_snapshots: 3,
-    archive: 2,
     report_bad_replica: 1,
     repair_placement: 1,
     wish_caching: 3,

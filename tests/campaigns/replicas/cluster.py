@@ -7,6 +7,7 @@ from itertools import count
 
 from hdfsd.base.ids import BlockId
 from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.wire.messages import client_namenode as pb
 from hdfsd.wire.messages import hdfs
 from tests.campaigns.replicas.datanode import DataNode
 from tests.campaigns.replicas.history import first_image
@@ -80,6 +81,14 @@ class Cluster:
         if self._wanted[0] != state.applied_txid:
             self._wanted = state.applied_txid, wanted_in(state.namespace, with_snapshots=False)
         return self._wanted[1]
+
+    def create_snapshot(self, active: NameNode) -> None:
+        name = f"s{next(self.names)}"
+        active.ask("allowSnapshot", pb.AllowSnapshotRequestProto(snapshotRoot="/"))
+        active.ask(
+            "createSnapshot", pb.CreateSnapshotRequestProto(snapshotRoot="/", snapshotName=name)
+        )
+        self.snapshots.append(name)
 
     def fail_over(self, successor: NameNode) -> None:
         self.leader.become_standby()

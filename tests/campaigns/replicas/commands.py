@@ -123,6 +123,8 @@ def _recover(cluster: Cluster, task: hdfs_server.RecoveringBlockProto) -> Steps:
         decision = _decide(task, nodes, {at: replica for at, (_, replica) in found.items()})
     except RemoteFault:
         return
+    if decision.delete:  # A snapshot keeps such a block, although it has no data.
+        cluster.damaged.update(BlockId(block.block_id + index) for index in (0, *indices))
     result_id = int64(task.truncateBlock.blockId) or block.block_id
     agreed = Block(BlockId(result_id), decision.length, stamp)
     layout = layout_of(task.ecPolicy) if task.blockIndices else None
@@ -149,11 +151,17 @@ def _recover(cluster: Cluster, task: hdfs_server.RecoveringBlockProto) -> Steps:
         if replica.is_corrupt:
             cluster.damaged.add(new.block_id)
             node.once_corrupt.add(new.block_id)
-            node.find_corrupt(new.block_id)
     yield from _delay(cluster)
     if (active := cluster.serving) is not None:
         with suppress(RemoteFault):
             active.datanode_service.commit_block_synchronization(request, call())
+    for node, replica in found.values():
+        if replica.is_corrupt:
+            node.find_corrupt(agreed.block_id if layout is None else replica.block.block_id)
+        if replica.block.block_id in node.recovering and cluster.dice.chance(0.7):
+            # A periodic report shows the replica that the recovery has left out.
+            for link in node.links:
+                link.trigger_report()
 
 
 def _decide(

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from hdfsd.blocks.host_lists import FOR_EVER_MS
+from hdfsd.namespace.state.inode import NO_ROW
 from hdfsd.wire.messages import client_namenode as pb
 from hdfsd.wire.messages import datanode
 from hdfsd.wire.replica_state import ReplicaState
@@ -31,7 +32,7 @@ def _later(cluster: Cluster, repair: Callable[[], object]) -> None:
     """Repairs a fault after a few ticks, or after the DataNode counts as dead."""
 
     def steps() -> Steps:
-        end_ms = cluster.clock.ms + cluster.dice.pick((1, 4000, 10_000, 40_000))
+        end_ms = cluster.clock.ms + cluster.dice.pick((1, 4000, 10_000, 40_000, 40_000))
         while cluster.has_faults and cluster.clock.ms < end_ms:
             yield NEXT_TICK
         repair()
@@ -223,6 +224,17 @@ def _refresh(cluster: Cluster) -> None:
         cluster.operator.refresh(namenode)
 
 
+def accept_loss(cluster: Cluster) -> None:
+    """Ends the safe mode after a restore, and may delete a file that is not cut back yet."""
+    active, ns = cluster.leader, cluster.leader.state.namespace
+    if not (active.state.is_active and active.blocks.reconciler.bytes_in_future):
+        return
+    active.ask("setSafeMode", pb.SetSafeModeRequestProto(action=pb.SAFEMODE_FORCE_EXIT))
+    for block_id in list(active.blocks.reconciler.grown.block_ids)[: cluster.dice.below(2)]:
+        if (row := ns.row_of(active.blocks.status.inode_of(block_id) or 0)) != NO_ROW:
+            active.ask("delete", pb.DeleteRequestProto(src=ns.path_of_row(row)))
+
+
 def decommission(cluster: Cluster) -> None:
     excluded, node = cluster.operator.excluded, _some_node(cluster)
     if node in excluded or len(excluded) > 1:
@@ -280,7 +292,7 @@ WEIGHTS: dict[Callable[[Cluster], None], int] = {
     break_report: 2,
     mistype: 1,
     time_out_call: 3,
-    lose_reply: 2,
+    lose_reply: 4,
     disturb_links: 3,
     fail_over: 4,
     restart_namenode: 2,

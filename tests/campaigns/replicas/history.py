@@ -36,7 +36,7 @@ def first_image(
         ns.gen_stamp_v1_limit = GenStamp(ns.gen_stamp + 1)
     for _ in range(dice.below(4)):
         add_directory(state, nodes, dice, dice.pick((None, None, *site.layouts)))
-    if dice.chance(0.15):
+    if dice.chance(0.2):
         damaged.update(_write_after_backup(state, nodes, dice))
     elif dice.chance(0.03):
         # Old directories were copied into place, so nothing announces the way back.
@@ -55,11 +55,11 @@ def _write_after_backup(
     lasts = [last for row in ns.rows_by_id() if (last := ns.blocks.last(row))]
     for last in (one for one in lasts if one.block_id > 0 and dice.chance(0.4)):
         grown = replace(last, num_bytes=last.num_bytes + dice.below(3), gen_stamp=stamp)
-        rewritten += [last.block_id] * dice.chance(0.1)
+        rewritten += [last.block_id] * dice.chance(0.04)
         for node in nodes:
             if (replica := node.replicas.get(last.block_id)) is not None:
                 node.store(replace(replica, block=grown))
-    if dice.chance(0.3):
+    if dice.chance(0.2):
         nodes[0].store(Replica(Block(BlockId(ns.last_block_id + 1), 5, stamp), nodes[0].disks[0]))
     state.commit([WayBack(appends_end=stamp + 100, truncated=rewritten).op], 0)
     return rewritten

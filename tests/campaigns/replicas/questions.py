@@ -70,7 +70,8 @@ def plan_stop(cluster: Cluster, namenode: NameNode, truth: Truth) -> Steps:
     stopping = [node for node in cluster.datanodes if cluster.dice.chance(0.4)]
     impact = yield from stop_impact(namenode.blocks, [f"{node.ip}:9866" for node in stopping])
     assert bool(impact.unreadable) == bool(impact.example)
-    if truth is not None and not (namenode.blocks.blocks.open or namenode.blocks.blocks.corrupt):
+    is_doubtful = any(node.once_corrupt for node in cluster.datanodes)
+    if truth is not None and not namenode.blocks.blocks.open and not is_doubtful:
         staying = [node for node in cluster.datanodes if node not in stopping]
         unreadable = {
             one.whole

@@ -8,6 +8,7 @@ from hdfsd.base.ids import BlockId
 from hdfsd.config.sizes import OFF
 from hdfsd.erasure.layout import UNITS_MAX, group_id
 from hdfsd.namespace.state import removal
+from hdfsd.namespace.ways_back import can_restamp
 from hdfsd.wire.messages import client_namenode as pb
 from hdfsd.wire.replica_state import ReplicaState
 from tests.campaigns.replicas.cluster import Cluster
@@ -30,6 +31,8 @@ def come_to_rest(cluster: Cluster) -> Truth:
             _help(cluster)
         if not (problem := next(_activities(cluster), "")):
             truth = wanted_in(cluster.leader.state.namespace, with_snapshots=True)
+            for block_id in _uncut(cluster.leader):
+                truth.pop(block_id, None)
             if not (problem := next(_differences(cluster, truth), "")):
                 return truth
     raise AssertionError(problem)
@@ -73,14 +76,15 @@ def _activities(cluster: Cluster) -> Iterator[str]:
     for block_id in ns.snapshots.unfinished_blocks:
         if not _is_damaged(cluster, block_id) and _is_anywhere(cluster, block_id):
             yield f"blk_{block_id} of a snapshot is not recovered"
-    redundancy = active.redundancy
+    redundancy, uncut = active.redundancy, _uncut(cluster.leader)
     left = {
-        "surplus replicas": redundancy.excess.count,
-        "awaited replicas": redundancy.pending.count,
-        "postponed blocks": redundancy.removals.postponed_count,
+        "surplus replicas": len(set(redundancy.excess.by_block) - uncut),
+        "awaited replicas": len(set(redundancy.pending.block_ids) - uncut),
+        "postponed blocks": len(set(redundancy.removals.postponed) - uncut),
         # The deletion of a corrupt replica waits for as long as its block is missing.
         "deletions": sum(
-            block_id not in cluster.damaged
+            not _is_damaged(cluster, group_id(block_id) if block_id < 0 else block_id)
+            and block_id not in cluster.damaged | uncut
             for node in active.datanodes.nodes()
             for block_id in node.invalidate.ids()
         ),
@@ -129,12 +133,24 @@ def _copies(cluster: Cluster, truth: Truth) -> dict[BlockId, int]:
     return {key: sum(node.has_good(one.block) for node in nodes) for key, one in truth.items()}
 
 
+def _uncut(namenode: NameNode) -> set[BlockId]:
+    """Returns the blocks whose replicas keep the appends of a discarded history. Only the last
+    block of a current file can be cut back."""
+    ns, status = namenode.state.namespace, namenode.blocks.status
+    return {
+        block_id
+        for block_id in namenode.blocks.reconciler.grown.block_ids
+        if (block := status.stored(block_id))
+        and not can_restamp(ns, ns.row_of(status.inode_of(block_id) or 0), block)
+    }
+
+
 def _unfinished(namenode: NameNode) -> set[BlockId | None]:
     """Returns the blocks whose writes or truncations faults have left unfinished."""
     ns = namenode.state.namespace
     lasts = {last.block_id for row in ns.open_files if (last := ns.blocks.last(row))}
     sources = {construction.copy_of for construction in namenode.blocks.blocks.open.values()}
-    return {*lasts, *sources, *ns.snapshots.unfinished_blocks}
+    return {*lasts, *sources, *ns.snapshots.unfinished_blocks, *_uncut(namenode)}
 
 
 def _wrong_replicas(cluster: Cluster, truth: Truth) -> Iterator[str]:
@@ -175,23 +191,16 @@ def _wrong_map(cluster: Cluster, namenode: NameNode, truth: Truth) -> Iterator[s
             continue
         if (blocks.block(row), blocks.replication(row)) != wanted[:2]:
             yield f"has {blocks.block(row)} {blocks.replication(row)} times, but not {wanted}"
-        doubted = {
-            node.uuid
-            for node in cluster.datanodes
-            if block_id in node.once_corrupt and node.has_good(wanted.block)
-        }
-        counted = {
-            storage.storage_id
-            for storage in blocks.holders(row)
-            if storage.node.uuid in doubted or not blocks.is_corrupt(row, storage)
-        }
+        counted = {storage.storage_id for storage in blocks.good_holders(row)}
         # A standby judges a replica that differs from its block only when it becomes active.
         for message in namenode.blocks.reconciler.queued_messages.of_block(block_id):
             if message.block != wanted.block or message.state != ReplicaState.FINALIZED:
                 counted.discard(message.storage.storage_id)
         holders = [node for node in cluster.datanodes if node.has_good(wanted.block)]
-        if counted != (real := {node.replicas[block_id].disk.name for node in holders}):
-            yield f"counts {wanted.block} on {sorted(counted)}, but it is on {sorted(real)}"
+        disks = {node.replicas[block_id].disk.name: node for node in holders}
+        counted |= {name for name, node in disks.items() if block_id in node.once_corrupt}
+        if counted != disks.keys():
+            yield f"counts {wanted.block} on {sorted(counted)}, but it is on {sorted(disks)}"
 
 
 def _wrong_queues(cluster: Cluster, truth: Truth) -> Iterator[str]:

@@ -7,9 +7,7 @@ hold after the faults.
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from contextlib import nullcontext, suppress
-from functools import partial
 from typing import Any
 from unittest.mock import patch
 
@@ -24,7 +22,14 @@ from tests.campaigns.replicas.guards import guarded_rows
 from tests.campaigns.replicas.recovery import come_to_rest
 
 FAULT_TICKS = 36
-EVENTS_MAX = 90
+SERIES: tuple[tuple[Any, ...], ...] = (
+    (client_events.create_snapshot, client_events.delete),
+    (client_events.create_snapshot, client_events.truncate, client_events.delete_snapshots),
+    (client_events.truncate, fault_events.restart_namenode),
+    (client_events.set_replication, fault_events.lose_reply),
+    (client_events.set_replication, fault_events.move_between_disks),
+)
+"""Events that follow each other at once, because the second one meets a short-lived state."""
 
 
 def run_seed(seed: int) -> None:
@@ -41,29 +46,33 @@ def run_seed(seed: int) -> None:
         _cause_events(cluster)
         truth = come_to_rest(cluster)
         for namenode in cluster.namenodes:
-            is_informed = not namenode.blocks.reconciler.queued_messages.count
+            reconciler = namenode.blocks.reconciler
+            is_informed = not (reconciler.queued_messages.count or reconciler.grown.count)
             for question in questions.WEIGHTS:
                 list(question(cluster, namenode, truth if is_informed else None))
 
 
 def _cause_events(cluster: Cluster) -> None:
     dice, site = cluster.dice, cluster.site
-    weights: dict[Any, int] = {}
+    weights = some_kinds(dict.fromkeys(SERIES, 1), dice)
     for module in client_events, fault_events, questions:
-        weights |= some_kinds(module.WEIGHTS, dice)
-    kinds = [kind for kind, weight in weights.items() for _ in range(weight)]
-    per_tick, due = dice.pick((0.7, 1.5, EVENTS_MAX / FAULT_TICKS)), 0.0
+        weights |= {(kind,): weight for kind, weight in some_kinds(module.WEIGHTS, dice).items()}
+    choices = [series for series, weight in weights.items() for _ in range(weight)]
+    per_tick, per_step = dice.pick((0.7, 1.5, 2.5)), dice.pick((0.03, 0.1, 0.4))
+    due = 0.0
 
-    def perhaps_event(chance: float) -> None:
+    def perhaps_event(chance: float = per_step) -> None:
         nonlocal due
         if due >= 1 and dice.chance(chance):
             due -= 1
-            _happen(cluster, dice.pick(kinds))
+            for kind in dice.pick(choices):
+                _happen(cluster, kind)
 
-    between: Callable[[], None] = partial(perhaps_event, dice.pick((0.03, 0.1, 0.4)))
     for _ in range(FAULT_TICKS):
         due += per_tick
-        cluster.tick(site.tick_ms, site.turns, between)
+        cluster.tick(site.tick_ms, site.turns, perhaps_event)
+        if dice.chance(0.2):  # Without this, clients could do nothing in a restored cluster.
+            fault_events.accept_loss(cluster)
         while due > 3:
             perhaps_event(1)
 

@@ -81,7 +81,7 @@ def _block_settings(dice: SimDice) -> BlockSettings:
         read_considers_load=rarely(),
         read_considers_storage_type=rarely(),
         read_order_is_random=rarely(),
-        excess_timeout_ms=20_000 if rarely() else None,
+        excess_timeout_ms=dice.pick((None, None, 20_000, 80_000)),
         decommission_interval_ms=2 * HEARTBEAT_MS,
         site_limits=frozenset(name for name in REPAIR_LIMITS if rarely()),
         placement=_placement(dice),

@@ -70,6 +70,7 @@ class Operator:
         entries = host_lists.properties_of(self.hosts())
         listed = [(HostEntry(ip_of[one.hostName], name=one.hostName), one) for one in entries]
         included = host_lists.words_of(" ".join(node.ip for node in self.included))
+        included += ["10.0.0.99"] * bool(included)  # This machine is not installed yet.
         return HostLists(
             list(map(HostEntry, included)),
             [entry for entry, one in listed if one.adminState == host_lists.DECOMMISSIONED],

@@ -45,10 +45,30 @@ class Writer:
             last = self._block and extended(self._block)
             yield from self._ask("complete", pb.CompleteRequestProto(last=last, **self._own))
         except (RemoteFault, _Died):
-            pass
-        if self._dice.chance(0.15):  # The file was a temporary one.
-            with suppress(RemoteFault, _Died):
-                yield from self._ask("delete", pb.DeleteRequestProto(src=self._path))
+            self._lose_buffer()
+        with suppress(RemoteFault, _Died):
+            yield from self._follow_up()
+
+    def _lose_buffer(self) -> None:
+        """One DataNode may not have written any of the dead writer's bytes."""
+        if len(self._pipeline) > 1 and self._dice.chance(0.5):
+            at, node = self._pipeline.popitem()
+            replica = node.replicas.get(self._part(at).block_id) if self._block else None
+            if replica is not None and replica.state is ReplicaState.RBW:
+                self._cluster.damaged.add(replica.block.block_id)
+                node.store(replace(replica, block=replace(replica.block, num_bytes=0)))
+
+    def _follow_up(self) -> Steps:
+        """Does what applications do with a file right after its writer has ended."""
+        dice, cluster = self._dice, self._cluster
+        if dice.chance(0.25):
+            yield from Writer(cluster, self._path).run(appends=True)
+        elif dice.chance(0.3):
+            yield from self._ask("recoverLease", pb.RecoverLeaseRequestProto(**self._own))
+        elif dice.chance(0.5):
+            if cluster.serving is not None and dice.chance(0.6):
+                cluster.create_snapshot(cluster.serving)
+            yield from self._ask("delete", pb.DeleteRequestProto(src=self._path))
 
     def _ask(self, method: str, request: Any) -> Generator[None, None, Any]:
         for _ in range(ATTEMPTS):
@@ -61,9 +81,9 @@ class Writer:
             yield NEXT_TICK
         raise _Died
 
-    def _pause(self) -> Steps:
+    def _pause(self, risk: float = 0.06) -> Steps:
         yield self._dice.pick((None, None, NEXT_TICK))
-        if self._dice.chance(0.06):
+        if self._dice.chance(risk):
             raise _Died
 
     def _create(self) -> Steps:
@@ -105,7 +125,7 @@ class Writer:
         )
         located = (yield from self._ask("addBlock", request)).block
         self._begin(located)
-        yield from self._pause()
+        yield from self._pause(risk=0.15)
         if down := [node for node in self._pipeline.values() if not node.is_up]:
             self._failed.append(_info(down[0]))
             abandon = pb.AbandonBlockRequestProto(b=located.b, src=self._path, holder=self._name)

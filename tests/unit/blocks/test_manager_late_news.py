@@ -106,3 +106,35 @@ def test_a_lost_deletion_is_repeated_after_the_replica_has_moved() -> None:
     assert world.commanded_deletions("a") == [surplus.block_id]
     world.tick(6000)
     assert world.commanded_deletions("a") == [surplus.block_id]
+
+
+def test_an_outdated_replica_on_a_failed_disk_does_not_start_recoveries_for_ever(
+    world: World,
+) -> None:
+    world.add_node("a")
+    written = world.add_block(open_=True)
+    world.change("a", RECEIVING, block(0, stamp=1000))
+    assert world.manager.recoveries.start_recovery(written.block_id, GenStamp(1002), world.now_ms)
+    assert world.heartbeat("a", failed=[0]) == []
+    assert not world.manager.status.can_recover(written.block_id)
+
+
+def test_the_last_replica_counts_again_if_its_deletion_was_lost(world: World) -> None:
+    world.add_node("a", remaining=1)
+    world.add_replicas("ab", only := world.add_block(replication=1))
+    assert world.commanded_deletions("a") == [only.block_id]
+    world.heartbeat("b", failed=[0])
+    world.tick(61_000)
+    assert world.heartbeat("a") == []
+    assert [one.cmdType for one in world.heartbeat("a")] == [REGISTER]
+    world.register("a")
+    world.full_report("a", [only])
+    assert world.heartbeat("a") == []
+    assert (world.counts(only).live, world.manager.redundancy.needed.missing_count) == (1, 0)
+
+
+def test_the_deletion_of_an_outdated_replica_ends_when_it_is_up_to_date(world: World) -> None:
+    node, only = world.add_node("a"), world.add_block(replication=1)
+    world.manager.redundancy.removals.invalidate(node, block(0, stamp=1000))
+    world.received("a", only)
+    assert world.manager.redundancy.removals.deletion_count == 0

@@ -112,7 +112,8 @@ class BlockRecoveries:
                 continue
             # A DataNode whose volume has failed finds no replica, and would have the block deleted
             # although DataNodes that have not reported yet may have it (P11).
-            construction.replicas[:] = [r for r in construction.replicas if not r.storage.failed]
+            for known in construction.replicas, construction.outdated:
+                known[:] = [replica for replica in known if not replica.storage.failed]
             members = participants(construction.replicas, self._datanodes, self._datanodes.now_ms)
             if not members:
                 construction.attempt = None

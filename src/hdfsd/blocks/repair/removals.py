@@ -427,9 +427,13 @@ class Removals:
             ):
                 continue
             is_due = sent or now_ms - deletion[2] >= WRITER_GRACE_MS
-            if is_due and self._decide_deletion(node, block, before_ms) is DeletionDecision.DELETE:
+            decision = self._decide_deletion(node, block, before_ms) if is_due else None
+            if decision is DeletionDecision.DELETE:
                 repeated.append((block_id, deletion))
                 sent += 1
+            elif decision is DeletionDecision.KEEP:
+                # The replica is needed again, but only a full report proves that it still exists.
+                node.report_wanted = True
             if sent < COMMANDS_MAX:
                 node.invalidate.await_report(block_id, deletion, now_ms, sent)
         return repeated
