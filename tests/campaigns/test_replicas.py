@@ -46,7 +46,7 @@ def batch_deletes_unchecked(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize(
     ("plant", "found"),
     [
-        (report_outlasts_its_disk, "but it is on|good replicas instead of|remain|not applied"),
+        (report_outlasts_its_disk, "has got a replica"),
         (batch_deletes_unchecked, "must delete"),
     ],
 )

@@ -105,8 +105,9 @@ class QueuedMessages:
         """Works like `drop` for a message that the storage has a replica. A DataNode has only one,
         so it is no longer on the volumes that earlier messages name."""
         if (messages := self._by_block.get(block_id)) is not None:
-            for one in [one for one in messages.values() if one.storage.node is storage.node]:
-                if one.storage is storage or one.state is not None:
+            node = storage.node
+            for one in tuple(messages.values()):
+                if one.storage.node is node and (one.state is not None or one.storage is storage):
                     self.drop(one.storage, block_id)
 
     def drop_up_to(self, number: int, storage: Storage) -> Iterator[None]:

@@ -105,7 +105,8 @@ class Reconciler:
         if row == NO_ROW:
             self._redundancy.removals.delete(storage, block)
             return
-        if self._redundancy.removals.is_written_off(row, storage.node, block):
+        doomed = storage.node.invalidate.get(block.block_id)
+        if doomed and self._redundancy.removals.is_written_off(row, storage.node, block):
             return
         bad = self._corruption(row, block, state)
         if bad is not None and self.standby:
@@ -114,8 +115,8 @@ class Reconciler:
         self.queued_messages.supersede(storage, block.block_id)
         storage.deleted_replicas.discard(block.block_id)
         storage.node.invalidate.stop_awaiting(block.block_id)
-        if 0 < _doomed_stamp(storage, block.block_id) < block.gen_stamp:
-            storage.node.invalidate.discard(block.block_id)
+        if doomed and doomed[1] < block.gen_stamp:
+            storage.node.invalidate.discard(block.block_id)  # The replica was brought up to date.
         if bad is not None:
             self._redundancy.mark_corrupt(row, storage, block, bad)
         elif self._is_being_written(row, state):
@@ -161,12 +162,12 @@ class Reconciler:
     def _note_growth(self, row: int, storage: Storage, block: Block, state: int) -> bool:
         """Returns whether the replica has its block's bytes and then those of discarded appends.
         Such a replica is recorded for a cut, and counts as good if it is finalized."""
-        self.grown.drop(storage, block.block_id)
+        self.grown.supersede(storage, block.block_id)
         if row == NO_ROW or not self._blocks.is_complete(row) or self._blocks.is_unit(row):
             return False
         if not any(gap.extends(block, self._blocks.block(row)) for gap in self._gaps):
             return False
-        self.queued_messages.drop(storage, block.block_id)
+        self.queued_messages.supersede(storage, block.block_id)
         self.grown.add(storage, block, state)
         if state == ReplicaState.FINALIZED:
             self.store(row, storage)

@@ -48,6 +48,8 @@ def finish(ns: Namespace, block_id: BlockId, recovered: Block | None) -> Sequenc
     with usage.recounting(ns, [ns.newest_row(unfinished.inode_id)]):
         del ns.snapshots.unfinished_blocks[block_id]
         if recovered is None:
-            return (BlockGivenUp(block_id),)
+            # The active NameNode may have a length from the writer that no edit has recorded.
+            logged = unfinished.block
+            return BlockUpdated(unfinished.inode_id, logged, logged, False), BlockGivenUp(block_id)
         ns.snapshots.grown_blocks[block_id] = recovered
     return (BlockUpdated(unfinished.inode_id, unfinished.block, recovered, True),)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable
 from itertools import count
 
 from hdfsd.base.ids import BlockId
+from hdfsd.blocks.datanodes import Storage
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.wire.messages import client_namenode as pb
 from hdfsd.wire.messages import hdfs
@@ -13,7 +14,7 @@ from tests.campaigns.replicas.datanode import DataNode
 from tests.campaigns.replicas.history import first_image
 from tests.campaigns.replicas.link import Link
 from tests.campaigns.replicas.namenode import NameNode
-from tests.campaigns.replicas.safety import check_departures
+from tests.campaigns.replicas.safety import check_departures, check_lost_disks
 from tests.campaigns.replicas.site import BLOCK_BYTES, draw_site
 from tests.campaigns.replicas.site_files import Operator
 from tests.campaigns.replicas.wanted import Wanted, wanted_in
@@ -30,6 +31,8 @@ class Cluster:
         self.has_faults = True
         self.damaged: set[BlockId] = set()
         """The blocks of which a fault has destroyed a replica. No other block may be lost."""
+        self.given_up: set[BlockId] = set()
+        """The blocks in which a recovery has found no data. Standbys don't judge their remains."""
         self.cache_wishes: dict[BlockId, int] = {}
         self.snapshots: list[str] = []
         self.names = count()
@@ -43,6 +46,7 @@ class Cluster:
         """The NameNode that is active, or is becoming so."""
         self._wanted: tuple[int, dict[BlockId, Wanted]] = -1, {}
         self._decommissioned: set[str] = set()
+        self._on_failed_disks: dict[Storage, int] = {}
         self._lag = dice.pick((0.0, 0.5, 0.9, 1.0))
         self.works.slowness = dice.pick((0.0, 0.02, 0.1, 0.3))
         self.fail_over(self.leader)
@@ -111,7 +115,7 @@ class Cluster:
         """Lets time pass. `between` may cause an event after any step of long work."""
 
         def after_step() -> None:
-            self._check_departures()
+            self._check_safety()
             between()
 
         self.clock.ms += time_ms
@@ -119,6 +123,7 @@ class Cluster:
         self.dice.shuffle(links)
         for link in links:
             link.tick()
+            self._check_safety()
         for namenode in self.namenodes:
             self._watch_datanodes(namenode)
             lags = self.has_faults and self.dice.chance(self._lag)
@@ -126,7 +131,9 @@ class Cluster:
         after_step()
         self.works.run(turns, after_step)
 
-    def _check_departures(self) -> None:
+    def _check_safety(self) -> None:
+        for namenode in self.namenodes:
+            check_lost_disks(namenode, self._on_failed_disks)
         if self.leader.state.is_active and (self.operator.excluded or self._decommissioned):
             check_departures(self, self.leader, self._decommissioned)
 

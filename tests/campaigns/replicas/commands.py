@@ -125,6 +125,7 @@ def _recover(cluster: Cluster, task: hdfs_server.RecoveringBlockProto) -> Steps:
         return
     if decision.delete:  # A snapshot keeps such a block, although it has no data.
         cluster.damaged.update(BlockId(block.block_id + index) for index in (0, *indices))
+        cluster.given_up.add(block.block_id)
     result_id = int64(task.truncateBlock.blockId) or block.block_id
     agreed = Block(BlockId(result_id), decision.length, stamp)
     layout = layout_of(task.ecPolicy) if task.blockIndices else None

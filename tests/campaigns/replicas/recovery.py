@@ -181,7 +181,7 @@ def _wrong_map(cluster: Cluster, namenode: NameNode, truth: Truth) -> Iterator[s
     blocks = namenode.blocks.blocks
     rows = [row for row in blocks.rows() if blocks.is_complete(row)]
     known = {blocks.block_id(row) for row in rows if blocks.length(row)}
-    if leaked := known - truth.keys() - _unfinished(namenode):
+    if leaked := known - truth.keys() - _unfinished(namenode) - _uncut(cluster.leader):
         yield f"has leaked the blocks {sorted(leaked)}"
     for block_id, wanted in truth.items():
         row = blocks.replica_row(block_id)
@@ -199,7 +199,7 @@ def _wrong_map(cluster: Cluster, namenode: NameNode, truth: Truth) -> Iterator[s
         holders = [node for node in cluster.datanodes if node.has_good(wanted.block)]
         disks = {node.replicas[block_id].disk.name: node for node in holders}
         counted |= {name for name, node in disks.items() if block_id in node.once_corrupt}
-        if counted != disks.keys():
+        if counted != disks.keys() and wanted.whole.block_id not in cluster.given_up:
             yield f"counts {wanted.block} on {sorted(counted)}, but it is on {sorted(disks)}"
 
 

@@ -6,6 +6,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from hdfsd.base.ids import Block
+from hdfsd.blocks.datanodes import Storage
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.wire.messages import hdfs
 from tests.campaigns.replicas.datanode import DataNode, Replica
@@ -56,6 +57,17 @@ def check_departures(cluster: Cluster, namenode: NameNode, gone: set[str]) -> No
                     assert _others(cluster, namenode, node, wanted.block), (
                         f"{node.name} is decommissioned with the only replica of {wanted.block}"
                     )
+
+
+def check_lost_disks(namenode: NameNode, counts: dict[Storage, int]) -> None:
+    """A failed disk gets no further replica. `counts` has the numbers from the last check."""
+    for storage in namenode.blocks.blocks.storages:
+        if storage.failed:
+            count = storage.rows.count
+            assert count <= counts.get(storage, count), f"the failed {storage} has got a replica"
+            counts[storage] = count
+        elif storage in counts:
+            del counts[storage]
 
 
 def check_counters(manager: BlockManager) -> None:

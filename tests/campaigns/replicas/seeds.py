@@ -48,6 +48,7 @@ def run_seed(seed: int) -> None:
         for namenode in cluster.namenodes:
             reconciler = namenode.blocks.reconciler
             is_informed = not (reconciler.queued_messages.count or reconciler.grown.count)
+            is_informed &= cluster.given_up.isdisjoint(truth)
             for question in questions.WEIGHTS:
                 list(question(cluster, namenode, truth if is_informed else None))
 

@@ -138,3 +138,12 @@ def test_the_deletion_of_an_outdated_replica_ends_when_it_is_up_to_date(world: W
     world.manager.redundancy.removals.invalidate(node, block(0, stamp=1000))
     world.received("a", only)
     assert world.manager.redundancy.removals.deletion_count == 0
+
+
+def test_a_late_report_of_an_older_stamp_does_not_hide_a_surplus_replica(world: World) -> None:
+    world.add_node("a", remaining=1)
+    world.add_replicas("ab", surplus := world.add_block(replication=1))
+    world.storage("b").contents_stale = True
+    world.change("a", RECEIVING, block(0, stamp=1000))
+    world.received("a", surplus)
+    assert not world.manager.blocks.corrupt

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 
 import pytest
 
@@ -79,6 +80,23 @@ def test_a_block_that_the_writer_does_not_continue_stays_complete() -> None:
     replay(state, ops.DeleteOp("/d/f", 3))
     assert state.blocks.status.is_complete(BLOCK.block_id)
     assert not state.namespace.snapshots.unfinished_blocks
+
+
+def test_the_recovery_of_a_committed_block_outlasts_its_file() -> None:
+    state = replay(in_snapshot(), ops.AppendOp("/d/f", "c", "m", True))
+    state = from_image(
+        replay(state, ops.ReassignLeaseOp("c", "/d/f", "x"), ops.DeleteOp("/d/f", 3))
+    )
+    state = from_image(replay(state, *ops_to_finish(BLOCK.block_id, RECOVERED)))
+    assert state.blocks.status.stored(BLOCK.block_id) == RECOVERED
+
+
+def test_a_block_without_data_keeps_no_length_that_was_not_logged() -> None:
+    state = deleted_in_append()
+    blocks = state.blocks.blocks
+    blocks.set_block(blocks.row(BLOCK.block_id), replace(BLOCK, num_bytes=BLOCK.num_bytes + 1))
+    replay(state, *ops_to_finish(BLOCK.block_id, None))
+    assert state.blocks.status.stored(BLOCK.block_id) == BLOCK
 
 
 def test_a_loaded_block_has_the_replication_of_its_snapshot() -> None:

@@ -286,7 +286,7 @@ class BlockEdits:
         (P22). A queue keeps only the last generation stamp for each block, so the most recent
         information about a replica is used last."""
         block, removals = self._blocks.block(row), self._redundancy.removals
-        restamped = set()
+        holders = self._blocks.holders(row)
         if (construction := self._blocks.open.get(row)) is not None:
             unfinished = [*construction.outdated, *construction.replicas]
             if self._blocks.open[self._blocks.owner(row)].recovery_id is not None:
@@ -295,10 +295,9 @@ class BlockEdits:
             for written in unfinished:
                 removals.delete_unfinished(written.storage, written.block(block.block_id))
                 if written.gen_stamp > block.gen_stamp:
-                    restamped.add(written.storage.node)
-        for storage in self._blocks.holders(row):
-            if storage.node in restamped:
-                continue  # An append has changed the finalized replica.
+                    # An append has changed the finalized replica.
+                    holders = [one for one in holders if one.node is not written.storage.node]
+        for storage in holders:
             mark = self._blocks.corrupt_mark(row, storage)
             replica = block if mark is None else replace(block, gen_stamp=GenStamp(mark.gen_stamp))
             removals.delete(storage, replica)

@@ -249,6 +249,9 @@ class Redundancy:
             )
             self._datanodes.events.add(kind, reported, storage, reason.value, inode_id=inode_id)
         self._blocks.mark_corrupt(row, storage, CorruptMark(reason, reported.gen_stamp))
+        if reported.gen_stamp != self._blocks.gen_stamp(row):
+            # A deletion as a surplus replica would hide the report that makes it good again.
+            self.removals.cancel_surplus(reported.block_id, storage)
         self.excess.discard(reported.block_id, storage)
         self.pending.cancel_from(reported.block_id, storage.node)
         if self.populating:

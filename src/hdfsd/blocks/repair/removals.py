@@ -234,14 +234,18 @@ class Removals:
 
     def removed(self, block_id: BlockId, storage: Storage) -> None:
         """Call this when a replica was removed from the map."""
-        deletions = storage.node.invalidate
-        if deletions.get(block_id) and storage.index in self._excess.storages(block_id):
-            # The replica may be reported on another volume. The queued deletion would then remove
-            # it without the stricter checks that protect a good replica.
-            deletions.discard(block_id)
-        self._excess.discard(block_id, storage)
+        # The replica may be reported on another volume. The queued deletion would then remove it
+        # without the stricter checks that protect a good replica.
+        self.cancel_surplus(block_id, storage)
         if storage.node in self._moves.get(block_id, ()):
             del self._moves[block_id]
+
+    def cancel_surplus(self, block_id: BlockId, storage: Storage) -> None:
+        """Forgets that the replica is surplus, and its deletion unless that has been sent."""
+        deletions = storage.node.invalidate
+        if deletions.get(block_id) and storage.index in self._excess.storages(block_id):
+            deletions.discard(block_id)
+        self._excess.discard(block_id, storage)
 
     def choose_excess(self, row: int, replication: int) -> None:
         """Queues the deletion of the good replicas beyond `replication`."""

@@ -75,7 +75,8 @@ def note_unfinished_block(ns: Namespace, row: int) -> None:
     """Records the last block of a file if it is being written. Call this before the deletion of a
     file whose snapshots have that block."""
     record, last = ns.open_files.get(row), ns.blocks.last(row)
-    if record is not None and record.last_open and last is not None:
+    # A recovery also restamps a last block that is committed, but has no reported replica yet.
+    if record is not None and (record.last_open or record.recovery) and last is not None:
         ns.snapshots.unfinished_blocks[last.block_id] = UnfinishedBlock(
             InodeId(ns.ids[row]), last, record.recovery or PendingRecovery()
         )
