@@ -8,10 +8,11 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Coroutine
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from hdfsd.base.errors import HdfsdError
+from hdfsd.base.errors import FileNotFound, HdfsdError
 from hdfsd.base.ids import Address
 from hdfsd.base.paths import RESERVED_INODES
 from hdfsd.client.datanodes import DataNodes
@@ -75,8 +76,9 @@ class FsckRepairs:
                 # Another file may have taken the path since the check.
                 source = path if inode_id is None else f"{RESERVED_INODES}/{inode_id}"
                 request = client_namenode.DeleteRequestProto(src=source, recursive=False)
-                await call("delete", request)
-                log.info("fsck deleted the corrupt file %s", path)
+                with suppress(FileNotFound):  # A client has deleted the file meanwhile.
+                    await call("delete", request)
+                    log.info("fsck deleted the corrupt file %s", path)
         except HdfsdError as error:
             log.error("fsck can't repair %s: %s", path, error)
             return False
