@@ -137,9 +137,8 @@ def plain_rules_set(cluster: Cluster) -> Iterator[Finding]:
         if node.own_bean("PlainRules").get("Configured"):
             yield advice(
                 node.at,
-                f"{PLAIN_RULES_KEY} is set, so it is slower and needs more memory",
-                "once it has saved an image after the edits that it failed on, unset the key and"
-                " restart it",
+                f"{PLAIN_RULES_KEY} is set, so the NameNode is slower and needs more memory",
+                "once a release fixes the bug, unset the key and restart the NameNode",
             )
 
 
