@@ -449,8 +449,8 @@ def bug_in(error: BaseException | None) -> BaseException | None:
     if isinstance(error, InvariantBroken) or (isinstance(error, Exception) and not is_expected):
         return error
     if type(error) in (HdfsdError, ServiceFailed) and error.__cause__ is not None:
-        return bug_in(error.__cause__)  # A failed transition wraps any error in these.
-    # The clean-up after a bug may have failed too.
+        return bug_in(error.__cause__)  # A failed HA transition wraps any error in these classes.
+    # An expected error may have been raised during the cleanup after a bug.
     return None if error.__suppress_context__ else bug_in(error.__context__)
 
 

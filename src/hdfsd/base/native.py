@@ -16,7 +16,7 @@ AVAILABLE = not WHY_MISSING
 
 
 def turn_off() -> None:
-    """Leaves everything to Python from now on. Call this before the process starts its work."""
+    """Turns the extension off for this process. Call this before the process starts its work."""
     global AVAILABLE, WHY_MISSING
     AVAILABLE, WHY_MISSING = False, WHY_MISSING or "the plain rules are in use"
 

@@ -3,8 +3,9 @@
 No size changes a result (P27). The simulator and the random tests draw them (`sim.drawn_sizes`), so
 that a small namespace takes the paths of a large one. Every size must work at 1 and at `OFF`.
 
-A name that ends in `_from` is the number of items from which a batch path is taken. One that ends
-in `_step` is the work between two pauses (P7). Others limit a batch or a cache.
+A name that ends in `_from` is a threshold: the batch path is taken for at least this many items.
+A name that ends in `_step` is the number of items that a job handles between two pauses (P7). The
+other sizes limit a batch or a cache.
 """
 
 from __future__ import annotations
@@ -20,47 +21,53 @@ class Sizes:
     # ---- the tree
 
     columns_from: int = 10_000
-    """The inodes from which importing numpy pays off for work on all of them."""
+    """A namespace with at least this many inodes is loaded, counted and saved with numpy."""
     batch_rows: int = 1 << 13
     """The rows that numpy handles at once. Larger batches miss the processor's cache."""
     batch_file_blocks: int = 128
-    """A file with more blocks than this in all its states would make a batch take too long."""
+    """A file whose states have more blocks than this in total is left out of batches, which it
+    would make too slow."""
     wide_level_from: int = 32
-    """The directories of one level from which numpy sums up their totals."""
+    """numpy sums up the totals of a level of the tree that has at least this many directories."""
     freeing_batch_from: int = 26
-    """The inodes from which a deletion is worth the fixed cost of numpy."""
+    """A step frees its inodes with numpy if there are at least this many."""
     unused_directories_step: int = 16
     """The nested deleted directories that are freed together."""
     pending_totals: int = 1000
-    """The directories whose totals may have pending changes. Twice the greatest depth among them
-    is allowed in addition."""
+    """Pending changes are added to the totals once this many directories have some. The limit grows
+    by twice the depth of the deepest of these directories."""
     cached_directories: int = 1 << 16
     cached_path_chars: int = 1000
-    """The longest cached path. All ancestors of a longer one would take too much memory."""
+    """The length of the longest path that is cached. Caching all ancestors of a longer path would
+    take too much memory."""
     forgotten_children: int = 32
     """If a moved or deleted tree has more inodes than this, the whole cache of paths is cleared."""
     cached_traversals: int = 20_000
     short_search_levels: int = 16
-    """The levels up to which a search among ancestors is not worth remembering."""
+    """A search among ancestors caches its result only if it has climbed more levels than this."""
     few_searched_rows: int = 8
-    """The rows up to which a search upwards from each is quicker than finding a tree's size."""
+    """To find out which of some rows lie in a tree, up to this many are followed upwards without a
+    look at the size of the tree."""
     shared_search_from: int = 5
-    """The rows from which the search for their newest snapshots shares its work."""
+    """`newest_of_all` uses one search that remembers ancestors if it has at least this many
+    rows."""
     shared_search_levels: int = 16
-    """The ancestors that the shared search visits before it turns to the cache."""
+    """The number of ancestors that this shared search climbs before it uses the general cache."""
     shared_search_neighbours: int = 64
-    """The children on each side that the shared search remembers when it has looked for one."""
+    """When the shared search looks a child up, it also remembers this many siblings on each
+    side."""
 
     # ---- queries
 
     counting_batch: int = 5000
-    """The greatest cost of the inodes that a summary counts at once."""
+    """The limit for one batch of a content summary, in which an ordinary file costs 1."""
     counting_batch_from: int = 26
-    """The files from which a summary is worth the fixed cost of numpy."""
+    """A content summary counts files in a batch if there are at least this many."""
     gathering_from: int = 64
-    """The rows from which numpy reads a column faster than a loop."""
+    """A column is read with numpy instead of a loop for at least this many rows."""
     native_summary_step: int = 100_000
-    """The most inodes that the summaries of one run count, whatever the configured step is."""
+    """The extension counts at most this many inodes for one run of content summaries, even if
+    `dfs.content-summary.limit` is higher."""
     compared_children: int = 500
     """The children that a report of snapshot differences compares at once."""
     open_files_step: int = 1000
@@ -81,14 +88,15 @@ class Sizes:
     decoded_inodes: int = 1 << 14
     """The records of an image that are decoded at once."""
     decoded_file_blocks: int = 16
-    """Files with more blocks are left to the parser, because each block costs a pass over the
-    batch."""
+    """A file with more blocks than this is parsed by itself, because each block costs a pass over
+    the whole batch."""
     decoded_children_bytes: int = 1 << 17
-    """The size from which no more lists of children are added to a batch."""
+    """A batch of an image's lists of children ends when it has this many bytes."""
     image_chunk_bytes: int = 1 << 20
     """The size of the chunks in which an image is written or decompressed."""
     compressed_chunk_bytes: int = 1 << 16
-    """The input of one call of zlib, which copies the part that it has not used."""
+    """The bytes that zlib gets in one call. They are limited because zlib copies its unused
+    input."""
     usage_children: int = 1 << 18
     """The children that `hdfsd usage` looks up at once."""
     viewer_inodes: int = 4096
@@ -108,7 +116,8 @@ class Sizes:
     parquet_group_bytes: int = 1 << 25
     """The size of the rows that are written together, and of the paths that are built at once."""
     replayed_txns_step: int = 500
-    """These transactions take a few milliseconds, so health checks are not delayed."""
+    """A step of the replay takes only a few milliseconds, so that it does not delay health
+    checks."""
     declined_txns: int = 64
     """Each time that the extension declines a run of edits, twice as many are applied in Python
     before it is asked again, up to this number."""
@@ -117,17 +126,17 @@ class Sizes:
     rolled_back_txns: int = 5000
     """The edits that the rollback of a rolling upgrade reads at once."""
     recalled_txns: int = 5000
-    """The first range of edits that is read for the retry cache. The range is then doubled until
-    its first edits are old enough."""
+    """The number of recent edits that are first read to restore the retry cache. The number is
+    doubled until the oldest of these edits have expired."""
     probed_txns: int = 256
     recalled_segments: int = 8
-    """If the last `probed_txns` fill more segments than this, the first range has only that many,
-    because each segment costs a request."""
+    """If the last `probed_txns` edits fill more segments than this, the first read for the retry
+    cache takes only this many segments, because each costs a request."""
 
     # ---- periodic work on the namespace
 
     cache_directives_step: int = 1000
-    """Each file of a directive counts as one more, and so does each part of a long path."""
+    """A directive counts as one item, and so do each of its files and each part of a long path."""
     cached_files_step: int = 1000
     trash_names_step: int = 500
     scrubbed_blocks_step: int = 100
@@ -140,20 +149,23 @@ class Sizes:
     # ---- blocks
 
     block_columns_from: int = 24
-    """The blocks from which it is faster to judge them at once (blocks.columns)."""
+    """At least this many blocks are handled as a batch (`blocks.columns`), and fewer one by one."""
     removed_blocks_step: int = 6000
-    """A group counts once for each unit."""
+    """A block group counts as one item for each of its units."""
     replica_batch: int = 3000
     """The replicas of a report or a storage that are handled at once. If all are units of groups,
     this takes about 10 ms."""
     further_holders: int = 9
-    """The replicas beyond the third that a batch reads, so that one block can't make it large."""
+    """A batch reads the first three replicas of a block and at most this many more, so that one
+    block with very many replicas can't make the batch large."""
     first_window_rows: int = 1 << 16
-    """The first range of rows in which sets of rows are merged or intersected. It then doubles."""
+    """Sets of rows are merged or intersected in ranges of growing width. This is the first
+    width."""
     single_replicas_step: int = 1000
     """The replicas of full reports and queued messages that are processed singly."""
     single_changes_step: int = 250
-    """The changes of an incremental report. Each takes up to about 0.1 ms."""
+    """The entries of an incremental block report that are processed singly. Each takes up to about
+    0.1 ms."""
     reported_deletions: int = 2000
     """The deletions of an incremental report that are processed at once."""
     evaluated_blocks_step: int = 1000
@@ -162,51 +174,57 @@ class Sizes:
     """The changed blocks that are evaluated at once. If all are units or have surplus replicas,
     this takes about 30 ms."""
     skimmed_blocks_step: int = 16_000
-    """The rows of a scan of all blocks, or of a search for copies that have timed out."""
+    """The blocks that one step visits in a scan of all blocks, or in the search for copies that
+    have timed out."""
     rescan_steps: int = 100
-    """The steps per round of the search for misplaced blocks, which must not delay copies."""
+    """The search for misplaced blocks takes at most this many steps in a round, so that it does not
+    delay urgent copies."""
     safe_mode_rows_step: int = 2000
     cancelled_copies_step: int = 250
-    """The copies from or to dead DataNodes."""
+    """The ordered copies that one step cancels because their source or target has died."""
     lost_storages: int = 500
-    """The storages whose replicas are removed in common batches."""
+    """The number of lost storages whose replicas are removed together."""
     returned_nodes: int = 40
-    """The DataNodes back in service whose blocks are checked in common batches."""
+    """The number of recommissioned DataNodes whose blocks are checked together."""
     ordered_copies_step: int = 25
     ordered_groups_step: int = 10
     deletion_page_records: int = 4096
     freed_entries_step: int = 10_000
-    """The entries of dropped queues."""
+    """The entries of cancelled queues of deletions that one step frees."""
     movable_blocks_step: int = 200
     first_movable_batch: int = 8
-    """The rows of each storage that a balancer's list examines first. Most lists are short."""
+    """A balancer's request for blocks first examines this many rows of each storage. The batches
+    then grow up to `movable_batch`, but most requests need few rows."""
     movable_batch: int = 1000
     cached_blocks_step: int = 1000
     surveyed_blocks_step: int = 500
-    """The blocks that the totals and the check of a planned stop examine."""
+    """The blocks that one step examines for the DataNodes' totals or for `hdfsd ok-to-stop`."""
     summed_nodes_step: int = 200
     metasave_lines_step: int = 1000
     metasave_chars_step: int = 200_000
     """A step also ends after this much text, because a path may have any length."""
     located_templates: int = 10_000
-    """The cached locations, one for each sequence of storages. Each takes a kilobyte."""
+    """The number of cached templates for located blocks. There is one for each sequence of
+    storages, and it takes a kilobyte."""
 
     # ---- journals and directories of segments
 
     listed_names_step: int = 2000
     """The files of a directory, or the segments of a manifest."""
     kept_listing_names: int = 100
-    """The names from which the listing of a shared directory is kept."""
+    """The listing of a shared directory is cached if it has at least this many names."""
     manifest_segments: int = 1000
     """The segments of each manifest that a reader looks at."""
     recent_segments: int = 16
-    """The newest segments, which are looked up singly because journals may have them in memory."""
+    """A reader looks this many of the newest segments up one by one, because the JournalNodes may
+    have them in memory."""
     compared_segments: int = 100
-    """The newest segments, which a JournalNode compares with its peers' even if it has them."""
+    """A JournalNode compares this many of the newest segments with those of its peers, even if it
+    has them."""
     tailed_reply_bytes: int = 4 << 20
     """The size that a reply from a journal's memory should not exceed."""
     joined_batch_bytes: int = 1 << 20
-    """The size from which a writer joins no more waiting batches."""
+    """A writer joins waiting batches of edits until they have this many bytes."""
     synced_group_bytes: int = 8 << 20
     """The edits that one sync of a JournalNode may cover. This limits the memory of a group and the
     delay of its first batch."""
@@ -214,11 +232,13 @@ class Sizes:
     # ---- DataNodes
 
     replica_objects: int = 1000
-    """The replicas up to which all are kept as objects, which are faster to look up."""
+    """A DataNode keeps up to this many replicas as objects, which are faster to look up than
+    columns."""
     queued_changes: int = 100_000
     """The changes that are kept for a silent NameNode. Beyond that, a full report is cheaper."""
     reported_changes: int = 1000
-    """The size of an incremental report, which holds the event loops of both daemons."""
+    """The entries of one incremental block report. A larger report would hold up the event loops of
+    the DataNode and the NameNode."""
     reported_replicas_step: int = 10_000
 
     def without_batches(self) -> Sizes:

@@ -103,7 +103,7 @@ def lines_with_snapshots(
             lines.append(str(block))
         for directory, record in ns.snapshots.snapshottable():
             if ns.snapshots.directories.get(directory) is not record:
-                continue  # It was deleted in a pause.
+                continue  # The directory was deleted during a pause.
             root = ns.path_of_row(directory).rstrip("/")
             if not block.path.startswith(f"{root}/"):
                 continue

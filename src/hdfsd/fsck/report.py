@@ -51,7 +51,7 @@ class Report:
         self._text = self._check.text
         self._verdict: str | None = None
         self.checked_id: int | None = None
-        """The inode id of the file that was checked last, unless that is in a snapshot."""
+        """The inode id of the file that was checked last, or None if that file is in a snapshot."""
 
     def take_text(self) -> str:
         """Returns the text that was written since the last call."""

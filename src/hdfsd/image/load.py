@@ -94,7 +94,8 @@ def load_in_steps(
 
 
 def _messages(reader: ImageReader, name: str) -> Iterator[Message]:
-    """Yields the records of a section, and refuses texts that no image could be saved with."""
+    """Yields the records of a section. Raises CorruptData for a text that is not UTF-8, because the
+    next image could not be saved with it."""
     for message in reader.messages(name):
         if not has_valid_texts(message):
             raise reader.place_of(name).corrupt(f"a text in {message.DESCRIPTOR.name} is not UTF-8")

@@ -158,7 +158,8 @@ class SnapshotLoader:
             try:
                 self._next_diffs(records, waiting)
             finally:
-                # After an error, a damaged diff among the waiting ones is the likely cause.
+                # The waiting diffs are decoded after an error too. If one of them is damaged, it
+                # has probably caused that error, and is reported instead.
                 self._add_files(records, waiting)
         self._columns = None
         has_diffs = sections.SNAPSHOT_DIFF in self._reader.sections

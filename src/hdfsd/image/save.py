@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from hdfsd.base.paths import RESERVED_INODES
 from hdfsd.editlog.ops import CacheDirective, CachePool
 from hdfsd.image import saved_snapshots, sections
 from hdfsd.image.inodes import InodePacker
@@ -118,8 +119,9 @@ def _files_under_construction(namespace: Namespace) -> Iterator[bytes]:
     for inode_id, _ in namespace.leased_files():
         try:
             path = namespace.path_of(inode_id)
-        except UnicodeDecodeError:  # A loaded name may be any bytes. Loaders use only the id.
-            path = f"/.reserved/.inodes/{inode_id}"
+        except UnicodeDecodeError:
+            # A name from an image need not be UTF-8. Any path will do, as loaders use only the id.
+            path = f"{RESERVED_INODES}/{inode_id}"
         yield delimited(
             pb.FilesUnderConstructionSection.FileUnderConstructionEntry(
                 inodeId=inode_id, fullPath=path

@@ -148,7 +148,7 @@ class Records:
                     try:
                         start, _ = self._next_span()
                     except CorruptData:
-                        break  # The cause may be in an earlier record, which is not parsed yet.
+                        break  # The caller first parses earlier records, which may be the cause.
                     size = self._next - start
             at = start + size
             if at > last:
@@ -262,8 +262,8 @@ class ImageReader:
         return Records(raw, 0, len(raw), f"{self.where} ({name}, decompressed)")
 
     def place_of(self, name: str) -> Records:
-        """Returns no records, at the start of a section. Errors that concern the whole section
-        get their place from the result."""
+        """Returns an empty `Records` at the start of a section. Its method `corrupt` makes errors
+        that name the whole section instead of one record."""
         offset, _ = self.sections.get(name, (len(MAGIC), 0))
         return Records(self.data, offset, offset, f"{self.where} ({name})")
 
@@ -321,7 +321,8 @@ def _read_summary(data: bytes, where: str) -> tuple[pb.FileSummary, int]:
 
 
 def has_valid_texts(message: Message) -> bool:
-    """Returns whether all texts in a message are UTF-8. Protobuf returns the others as bytes."""
+    """Returns whether all texts in a message are UTF-8. Protobuf returns an invalid text as
+    bytes."""
     for field, value in message.ListFields():
         for one in value if field.is_repeated else (value,):
             if field.type == field.TYPE_STRING and isinstance(one, bytes):

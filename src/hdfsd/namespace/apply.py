@@ -734,7 +734,8 @@ def _disallow_snapshot(ns: Namespace, op: ops.DisallowSnapshotOp, now_ms: int) -
 def _create_snapshot(ns: Namespace, op: ops.CreateSnapshotOp, now_ms: int) -> Sequence[Effect]:
     row, record = _snapshottable(ns, op, op.snapshot_root)
     history.create_snapshot(ns, row, record, op.snapshot_name, op.mtime)
-    # A file that is being truncated gets its copy at once, because that has the final length.
+    # A file that is being truncated is copied into the snapshot now, with its final length. If the
+    # snapshot shared the file's state, its file would shrink when the recovery ends.
     for file in filter(ns.is_current, sorted(ns.recovering)):
         if (recovery := ns.open_files[file].recovery) and recovery.truncate_to is not None:
             history.record_write(ns, file, is_shared(ns, file, WRITES))

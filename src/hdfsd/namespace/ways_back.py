@@ -101,7 +101,7 @@ def ops_to_skip(ns: Namespace, now_ms: int, secret: bytes, reported_stamp: int =
     inodes = skipped_inodes(ns) + inode_id - ns.last_inode_id
     gap = StampGap(ns.gen_stamp, stamp, way.appends_end, way.truncated, skipped_inodes=inodes)
     path = f"/.hdfsd-skipped-ids-{inode_id}"
-    user, group, _ = ns.permissions[ns.perms[ROOT]]  # There may be no room for new names.
+    user, group, _ = ns.permissions[ns.perms[ROOT]]  # The table of user names may be full.
     return [
         way.op,
         _set_gaps([*gaps_of(ns), gap][-GAPS_MAX:]),

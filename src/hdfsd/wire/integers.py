@@ -17,7 +17,7 @@ def int64(value: int) -> int:
 
 
 def saturated(total: int) -> int:
-    """Returns a sum of bytes as a reply shows it: at most as the largest Java long."""
+    """Limits a sum of bytes to the largest Java long, so that it fits into a reply."""
     return min(total, INT64_MAX)
 
 

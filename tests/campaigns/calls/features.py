@@ -1,4 +1,4 @@
-"""Short stories for the features that single random calls would seldom get to work."""
+"""Short sequences of calls for the features that single random calls would seldom set up."""
 
 from __future__ import annotations
 

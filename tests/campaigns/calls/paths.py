@@ -1,4 +1,4 @@
-"""Chooses paths in a namespace. Names are few, so that calls often meet what others have made."""
+"""Chooses paths in a namespace. It uses few names, so that calls often hit existing paths."""
 
 from __future__ import annotations
 

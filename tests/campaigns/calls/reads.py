@@ -1,5 +1,5 @@
-"""Judges the replies to reads by those of a NameNode that uses only the rules for single rows,
-never pauses, and has always finished its cleanup."""
+"""Compares the replies to reads with those of a reference NameNode, which uses only the rules for
+single rows, never pauses, and has always finished its cleanup."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Compares NameNodes by what they show, which must not depend on how far their cleanup is."""
+"""Compares what NameNodes show to clients, which must not depend on the progress of their
+cleanup."""
 
 from __future__ import annotations
 

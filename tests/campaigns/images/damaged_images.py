@@ -1,5 +1,5 @@
-"""A damaged image gives the same result or the same error with all sizes, and only hdfsd's own
-errors (P9). What is loaded after repairs is a sound namespace."""
+"""Checks that a damaged image gives the same result or error with all sizes of batches, and raises
+only hdfsd's own errors (P9). An image that loads after repairs must give a consistent namespace."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Saves and loads with drawn sizes, and compares with the rules for single records."""
+"""Saves and loads an image with random sizes of batches, and compares the results with those of the
+rules for single records."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Draws a namespace with its image. It comes from a random walk or from one of Hadoop's images."""
+"""Makes a namespace and its image, either by random calls or from one of Hadoop's images."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Random edits with values that the walks lack: odd names, large numbers, symlinks and secrets."""
+"""Random edits with what the random calls lack: odd names, large numbers, symlinks and secrets."""
 
 from __future__ import annotations
 

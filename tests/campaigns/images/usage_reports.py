@@ -1,4 +1,5 @@
-"""Compares `hdfsd usage` with the namespace, and with itself under other sizes."""
+"""Compares the report of `hdfsd usage` with the namespace, and with a report that was made with
+other sizes of batches."""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ class Garbage:
         self._tables.extend(filter(None, tables))
 
     def free(self, step: int = 10_000) -> Iterator[None]:
-        """Pauses after each `step` entries."""
+        """Frees the tables, and pauses whenever it has freed `step` entries."""
         freed = 0
         while self._tables:
             freed += self._free_part(step)

@@ -388,7 +388,7 @@ class NameNodeSettings:
     usage_metrics_top: int = setting("hdfsd.namenode.usage.metrics.top", least=0, most=1000)
     plain_rules: bool = setting("hdfsd.namenode.plain-rules", optional=True)
     last_crash: str = ""
-    """The cause of the crash because of which this NameNode uses the plain rules, or ""."""
+    """The cause of the last crash if it makes this NameNode use the plain rules, or else ""."""
 
     @property
     def ha(self) -> bool:

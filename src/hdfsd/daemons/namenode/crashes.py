@@ -1,8 +1,8 @@
 """Adapter. Makes a NameNode that a bug has ended start with the plain rules (P27).
 
 All NameNodes replay the same edits, so a bug in a fast path would end each of them at each start.
-The plain rules are those for single rows, in Python. `namenode.background.crash_recovery` ends
-their use.
+The plain rules handle one row at a time, in Python. A crash leaves a mark in the name directories,
+which `namenode.background.crash_recovery` removes once the fast paths are safe again.
 """
 
 from __future__ import annotations
@@ -28,13 +28,14 @@ PATIENCE_S = 2
 
 
 def with_chosen_rules(settings: NameNodeSettings, disk: Disk) -> NameNodeSettings:
-    """Returns the settings with the plain rules if the last NameNode here has crashed. Turns the
-    extension off if the plain rules apply, for either reason."""
+    """Returns the settings, changed to the plain rules if a name directory has the mark of a crash.
+    Turns the extension off if the mark or the configuration asks for the plain rules."""
     if cause := read_mark(settings, disk):
         settings = settings.after_crash(cause)
         log.warning(
             "using the plain rules, without batches and without the native extension, because this"
-            " NameNode has crashed (%s). It will save an image, after which a start is fast again",
+            " NameNode has crashed (%s). Once it has saved and checked an image, a restart"
+            " returns to the fast paths",
             cause,
         )
     elif settings.plain_rules:
@@ -63,7 +64,7 @@ def marking_crashes(settings: NameNodeSettings) -> Iterator[None]:
             then = "uses the plain rules"
             if settings.uses_plain_rules:
                 then = "may fail too, because the plain rules were in use already"
-            # The command prints only the text of an error that has wrapped the bug.
+            # If another error wraps the bug, the command prints no traceback, so it is logged here.
             log.critical(
                 "a bug has ended this NameNode (%s); its next start %s",
                 cause,
@@ -74,8 +75,8 @@ def marking_crashes(settings: NameNodeSettings) -> Iterator[None]:
 
 
 def _write_all(paths: Sequence[str], content: bytes) -> None:
-    """Writes each file in a thread of its own. No sync is needed, because a lost mark costs only
-    one more restart."""
+    """Writes each file in a thread of its own, because a disk may hang. No sync is needed, because
+    a lost mark costs only one more restart."""
 
     def write(path: str) -> None:
         with suppress(OSError):

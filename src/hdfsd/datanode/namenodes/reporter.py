@@ -39,7 +39,8 @@ class PendingChanges:
             )
         if replaced is not None and change.status is BlockStatus.RECEIVED:
             if replaced.was_corrupt or replaced.status is BlockStatus.DELETED:
-                # Without the deletion, the NameNode would keep its mark of a corrupt replica.
+                # This change replaces the report that the old replica was deleted. Without the
+                # flag, the NameNode would take the new replica for the corrupt one.
                 change = replace(change, was_corrupt=True)
         self.changes[change.storage_id, block_id] = change
 

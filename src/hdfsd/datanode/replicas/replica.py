@@ -168,8 +168,8 @@ def refuse_temporary(existing: Replica, wanted: Block, *, transfer: bool) -> Non
 
     A copy replaces every outdated replica. Hadoop waits until the NameNode has it deleted, which
     may take until the next full report. In a `transfer`, a client takes this DataNode back into its
-    pipeline, so the copy is also accepted beside the replica that the client had left here, and
-    instead of another copy that is still arriving. The writer may have no other DataNode (P16).
+    pipeline, and may have no other DataNode (P16). The copy is then also accepted beside the
+    replica that the client had left here, and it replaces another copy that is still arriving.
     """
     is_outdated = max(existing.gen_stamp + 1, existing.recovery_id) <= wanted.gen_stamp
     is_rival = existing.state is ReplicaState.TEMPORARY and existing.gen_stamp == wanted.gen_stamp
@@ -200,8 +200,9 @@ def outranks(existing: Replica, copy: Block) -> bool:
 def is_abandoned(stamp: GenStamp, block: Block, new_stamp: GenStamp) -> bool:
     """Returns whether a request to set up a pipeline proves that no byte was written with `stamp`.
 
-    A writer sends data with a stamp only after it has made it the stamp of its `block`. A copy
-    proves nothing of the kind, because its source may have been paused for any time (P11).
+    A writer uses a stamp for data only after it has given that stamp to its block. So it has
+    skipped every stamp between that of `block` and `new_stamp`. The stamp of a copy proves nothing,
+    because the copy's source may have been paused for any time (P11).
     """
     return block.gen_stamp < stamp < new_stamp
 

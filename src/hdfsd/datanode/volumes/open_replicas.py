@@ -149,8 +149,9 @@ class OpenReplicas:
         the next, which shortens its sync; other clients are spared that disk load."""
         self._open: dict[BlockId, OpenReplica] = {}
         self._waiting: dict[BlockId, tuple[Replica, Replica]] = {}
-        """The complete copies that wait for their writer, each with the replica that it may then
-        replace. That replica has a newer stamp, but no pipeline can continue it."""
+        """Complete copies that are not installed yet, each with this DataNode's own replica of the
+        block. That replica has a newer stamp, but no pipeline can continue it. The copy replaces it
+        when the writer's next request proves that the stamp was never used (`is_abandoned`)."""
         self._is_restarting = False
         self._finished: deque[BlockId] = deque(maxlen=FINISHED_MAX)
         """The latest replicas that this process has finalized. No power failure has hit them."""
@@ -356,8 +357,9 @@ class OpenReplicas:
         return new
 
     def _take_over(self, block: Block, new_stamp: GenStamp) -> None:
-        """Stops a replica's writer for a rebuilt pipeline, and installs the copy that waits for it.
-        The copy gets the replica's stamp, so it overwrites the files like a copy of that stamp."""
+        """Stops a replica's writer for a rebuilt pipeline. If a copy in `_waiting` may now replace
+        the replica, it is installed under the replica's stamp, and so overwrites the replica's
+        files."""
         self.stop_writer(block.block_id, new_stamp)
         with self._lock:
             current = self._replicas.get(block.block_id)
@@ -554,8 +556,9 @@ class OpenReplicas:
         return self._keep_beside(opened) or self._end(opened, ReplicaEvent.CONVERT, sync=True)
 
     def _keep_beside(self, copy: OpenReplica) -> Replica | None:
-        """Returns the replica that a complete copy does not replace now, if there is one. The copy
-        then waits for its writer, or `close` deletes it because it is needless."""
+        """Returns this DataNode's own replica if a complete copy must not replace it now, and
+        otherwise None. If the replica stays, the copy either goes into `_waiting`, or is needless
+        and will be deleted by `close`."""
         beside = copy.beside
         if beside is None or outranks(beside, copy.replica.block):
             return beside

@@ -77,7 +77,7 @@ class InodeBatches:
         """The erasure coding policies, by id."""
         self.records = reader.records(sections.INODE)
         self.section = reader.place_of(sections.INODE)
-        """The place for errors that are not found in a single record."""
+        """The location that errors name if they do not concern a single record."""
         self.count = self.records.take(pb.INodeSection).numInodes
         if self.count * _RECORD_BYTES_MIN > len(self.records.data):
             raise self.records.corrupt(f"the image is too short for {self.count} inodes")
@@ -93,7 +93,7 @@ class InodeBatches:
                 if size == 1:
                     raise
                 records.seek(first)
-                size = 1  # The error then has the offset of the damaged record.
+                size = 1  # Reading the records singly finds the offset of the damaged one.
                 continue
             done += len(batch.positions)
             yield batch

@@ -129,7 +129,7 @@ class TreeLoader:
         the states of these files, and the indexes of the other files in `inode_ids`."""
         ns, counts = self._ns, np.array(diff_counts, np.int64)
         files = self._rows_of(np.array(inode_ids, np.uint64).view(np.int64))
-        files[files == NO_ROW] = ROOT  # The root is no file either, but it has a row.
+        files[files == NO_ROW] = ROOT  # ROOT is a valid index, and is rejected below as no file.
         starts, ends = np.asarray(spans[0]), np.asarray(spans[1])
         snapshot_ids, sizes, found = decode_file_diffs(data, starts, ends)
         newer = np.roll(snapshot_ids, 1)

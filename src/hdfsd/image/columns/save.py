@@ -19,7 +19,7 @@ from hdfsd.namespace.state.tree import Namespace
 
 def saved_rows(ns: Namespace) -> Iterator[NDArray[np.int64]]:
     rows = all_rows(ns)
-    # The namespaces of those releases have no `sizes`.
+    # The size is fixed, because a namespace of 0.4.0 or 0.5.0 has no `sizes`.
     while (batch := np.fromiter(islice(rows, 8192), np.int64)).size:
         yield batch
 

@@ -157,7 +157,7 @@ class InodeTable:
                 if not size:
                     raise
                 records.seek(first)
-                size = 0  # The error then has the offset of the damaged entry.
+                size = 0  # Reading the entries singly finds the offset of the damaged one.
         has_parent = self.parents != len(self.names)
         is_root_listed = has_parent[self.rows_of([ROOT_INODE_ID])[0]]
         return not is_root_listed and listed == int(np.count_nonzero(has_parent))

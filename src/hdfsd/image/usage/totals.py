@@ -28,7 +28,8 @@ from hdfsd.wire.messages import fsimage as pb
 SIZES = ("files", "bytes", "disk_bytes")
 AGE_COUNT = len(AGE_DAYS) + 1
 _SAFE_SUM = 1 << 58
-"""Up to 32 sums below this can be added in int64, which numpy would wrap around silently."""
+"""Sums below this stay in int64, where up to 32 of them can be added. numpy does not report an
+overflow."""
 Sizes = dict[str, Values]
 """An array for each name in SIZES."""
 
@@ -48,7 +49,7 @@ def sums_by(groups: NDArray[Any], values: NDArray[Any] | int, size: int) -> Valu
 
 
 def _narrowed(totals: Values) -> Values:
-    """Limits exact totals like the figures of a content summary."""
+    """Converts exact totals to int64. Larger ones become INT64_MAX, as in a content summary."""
     return np.minimum(totals, INT64_MAX).astype(np.int64) if totals.dtype == object else totals
 
 

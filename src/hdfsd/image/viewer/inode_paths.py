@@ -25,7 +25,7 @@ def all_inodes(records: Records) -> Iterator[tuple[int, int, bool]]:
     the section INODE. It is fast because it reads no more than that."""
     data = records.data
     for start, end in records.spans():
-        head = data[start : start + 12]  # A longer id might not fit into 64 bits.
+        head = data[start : start + 12]  # The parser handles longer ids, which may exceed 64 bits.
         inode_id, shift, byte = 0, 0, 0x80
         if end - start > 13 and head[0] == _TYPE and head[2] == _ID:
             for byte in head[3:]:

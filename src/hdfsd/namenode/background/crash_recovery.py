@@ -14,6 +14,7 @@ from contextlib import suppress
 
 from hdfsd.base.errors import HdfsdError, InvariantBroken, LinkError, QuorumLost, RemoteFault
 from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.config.settings.namespace import PLAIN_RULES_KEY
 from hdfsd.namenode.background.monitors import Monitors
 from hdfsd.namenode.ha.held_retries import state_of_peer
 from hdfsd.namenode.ha.lifecycle import Lifecycle
@@ -61,7 +62,8 @@ class CrashRecovery:
         while (checked_txid := self._storage.last_loaded or 0) < needed_txid:
             if clock.now_ms() >= due_ms and self._may_save():
                 await self._save()
-                # An image that could not be saved or checked is tried again like a checkpoint.
+                # If the save or its check fails, the next attempt follows a checkpoint period
+                # later.
                 due_ms = clock.now_ms() + self._settings.checkpoint.period_ms
             else:
                 await asyncio.sleep(POLL_S)
@@ -71,7 +73,7 @@ class CrashRecovery:
             "the checked image %d contains the edits before the crash. This process keeps the"
             " plain rules; the next start uses the fast paths again%s",
             checked_txid,
-            " once hdfsd.namenode.plain-rules is unset" if self._settings.plain_rules else "",
+            f" once {PLAIN_RULES_KEY} is unset" if self._settings.plain_rules else "",
         )
 
     async def _has_all_edits(self) -> bool:
@@ -89,7 +91,7 @@ class CrashRecovery:
 
     async def _save(self) -> None:
         try:
-            # The other NameNode has not got this image, so it may still need the journal's edits.
+            # This image is not uploaded, so other NameNodes may still need the journal's edits.
             await self._lifecycle.images.save(purges_journal=False)
         except InvariantBroken:
             raise

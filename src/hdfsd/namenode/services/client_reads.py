@@ -47,8 +47,8 @@ class _BlockRemoved(Exception):
 
 
 def _until_located(attempt: Callable[[], Generator[None, None, T]]) -> Generator[None, None, T]:
-    """Repeats an attempt that looks files up and locates their blocks, until no block is removed
-    in its pauses."""
+    """Runs `attempt`, which looks a file up and locates its blocks in steps. Starts it again
+    whenever one of these blocks is removed during a pause."""
     while True:
         with suppress(_BlockRemoved):
             return (yield from attempt())
@@ -162,8 +162,9 @@ class ClientReads:
         self, listing: query.Listing, path: str, call: Call
     ) -> Generator[None, None, int]:
         """Adds locations to the statuses and stops after dfs.ls.limit locations, so that the reply
-        stays small. It also stops after a file that takes pauses, because the other rows may be
-        reused by then. Returns the number of finished statuses."""
+        stays small. It also stops after a file with so many blocks that it has paused, because the
+        remaining rows of the listing may have been reused. Returns the number of finished
+        statuses."""
         namespace, blocks = self._context.state.namespace, self._context.state.blocks
         budget = namespace.limits.list_limit
         small_files = (

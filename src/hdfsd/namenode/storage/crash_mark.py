@@ -1,4 +1,4 @@
-"""Driver. The file in each name directory that says that a bug has ended the NameNode.
+"""Driver. The mark that a crash leaves: a file in each of a NameNode's own directories.
 
 The mark lies beside `current`, where Hadoop ignores it. One copy is enough, and even an empty one
 counts, so a failed or full directory does no harm. `daemons.namenode.crashes` writes it.

@@ -283,7 +283,9 @@ def check_subtree_in_steps(
                     continue
                 if not below_top.covers(row):
                     if was_queued:
-                        seen.clear()  # An ancestor has left, and may return with unchecked rows.
+                        # An ancestor was moved out of the tree. If it is moved back, its children
+                        # must be queued again, because this row has not been checked.
+                        seen.clear()
                     continue
                 _check_sticky_siblings(ns, who, row)
             if ns.kinds[row] == DIRECTORY:
@@ -353,7 +355,8 @@ def check_snapshot_subtree(
     def state_of(inode_id: int) -> int:
         return ns.snapshots.version_at(row_in(ns, inode_id, snapshot_id), snapshot_id)
 
-    # An entry has the id of a directory if it is sticky, and the ids of its unchecked children.
+    # Each entry stands for a directory. It has the directory's id if that is sticky, or else None,
+    # and the ids of the children that are not checked yet.
     stack: list[tuple[int | None, Iterator[int]]] = [(None, iter([ns.ids[top]]))]
     count, numpy_from = 0, ns.sizes.gathering_from
     while stack:

@@ -64,7 +64,8 @@ class Pair(NamedTuple):
     """The path in the earlier state."""
     inode_id: int = 0
     pauses: int = 0
-    """The number of the search's pauses so far. The rows are valid until the next one."""
+    """How often the search had paused when it made this pair. The pair's rows are valid only until
+    the next pause."""
 
     @property
     def path(self) -> Names:

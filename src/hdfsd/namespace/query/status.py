@@ -716,8 +716,8 @@ def _unused_type_quotas(quotas: tuple[int, ...]) -> hdfs.StorageTypeQuotaInfosPr
 
 
 def count_depends_on_cleanup(namespace: Namespace, who: Principal | None, path: str) -> bool:
-    """Returns whether the summary of a path has to wait for the cleanup of snapshots. Until that is
-    done, inodes and blocks count that no snapshot contains any more."""
+    """Returns whether the summary of a path has to wait for the cleanup of snapshots. An earlier
+    summary would count inodes and blocks that no snapshot contains any more."""
     if not removal.is_snapshot_cleanup_waiting(namespace):
         return False
     at = resolve(namespace, who, path, follow=False, reading=True)

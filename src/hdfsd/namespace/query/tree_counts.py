@@ -73,8 +73,8 @@ def count(
 
 
 def depends_on_cleanup(ns: Namespace, at: Resolved) -> bool:
-    """Returns whether the waiting cleanup of snapshots may change the counts of a tree. Only a
-    small tree is searched for rows with a past."""
+    """Returns whether the waiting cleanup of snapshots may change the counts of a tree. A small
+    tree is searched for rows that snapshots have recorded; for a large one, the answer is True."""
     if at.snapshot_id != CURRENT or usage.of_tree(ns, at.row).inodes > _batch_size(ns):
         return True
     snapshots = ns.snapshots
@@ -309,7 +309,8 @@ def _parts_at(
         part = children[at : at + size]
         files = [child for child in part if kinds[child] != DIRECTORY]
         if len(files) < len(part):
-            stack += _starts(ns, part[::-1])  # A refusal then names the first directory.
+            # The directories are visited in order, so that a denial names the first forbidden one.
+            stack += _starts(ns, part[::-1])
         yield NO_ROW if at else row, files
 
 

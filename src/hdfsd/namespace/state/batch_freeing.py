@@ -301,7 +301,8 @@ def _free_deleted(ns: Namespace, rows: Integers, states: Integers, freed: Freed)
     for parent, group in grouped(parents[is_gone], rows):
         if len(group) == len(former[parent]):
             del former[parent]
-            if parent != NO_ROW:  # The top of a tree that was deleted outside snapshots has none.
+            # The top of a deleted tree has no parent if no snapshot contained it at its deletion.
+            if parent != NO_ROW:
                 emptied.append(parent)
         else:
             former[parent] -= BitMap(group)

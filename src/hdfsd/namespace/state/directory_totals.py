@@ -64,8 +64,8 @@ class DirectoryTotals:
         self.size = size
         self.space = space
         self.carried: dict[int, tuple[int, int]] = {}
-        """The multiples of 2⁶⁴ that the size and the space of a directory have beyond the columns.
-        Only the directories that need them have an entry."""
+        """How often 2⁶⁴ must be added to a directory's values in the columns `size` and `space`.
+        Only directories whose totals have overflowed have an entry."""
         self.repeated_space = 0
         """The space that renamed files count for at their former places."""
         self.decided: dict[int, Decided] = {}

@@ -49,7 +49,8 @@ def remove(ns: Namespace, row: int, freed: Freed) -> None:
 
 
 def _delete(ns: Namespace, row: int, freed: Freed) -> None:
-    # Deleted directories may outlast the last version, while they wait in `unused_rows`.
+    # Even without any versions, deleted directories may still wait in `unused_rows`. They refer to
+    # their parents, which `delete_inode` therefore keeps.
     if ns.snapshots.versions or ns.snapshots.deleted_children:
         history.delete_inode(ns, row, freed)
     else:

@@ -31,7 +31,7 @@ from hdfsd.namespace.state.tree import Namespace
 
 _LOW_BITS = (1 << 14) - 1
 _SAFE_SUM = 1 << 62
-"""The limit for sums in int64, which numpy would wrap around silently."""
+"""Larger sums are computed with Python's integers, because numpy does not report an overflow."""
 _COPIES_MAX = 1 << 16
 """No replication and no parity multiplies a length by more than this."""
 
@@ -239,8 +239,8 @@ class SettledFiles:
     def add_bytes(self) -> Iterator[list[int]]:
         """Adds the bytes of the settled files to the totals of their directories. Files with a
         storage or erasure coding policy are left to the caller, in groups with the same directory
-        and layout: this yields one of the rows, the size and the space of each group. So are
-        all files, once the sum of their space is too large for the columns."""
+        and layout: this yields one of the rows, the size and the space of each group. Once the
+        total space might overflow the columns, all further files are left to the caller too."""
         ns, space = self._ns, 0.0
         has_policy = (self._layouts.storage_policies | self._layouts.ec_policies) != 0
         counted = self.is_settled & (np.asarray(ns.parents) != NO_ROW)

@@ -284,8 +284,9 @@ def _replace_child(ns: Namespace, directory: int, row: int, deleted_row: int) ->
         # A list that is shared with the newer version has the deleted row already.
         if rows is not None and at < len(rows) and rows[at] in (row, deleted_row):
             rows[at] = deleted_row
-        # A miss in the list of a deleted snapshot proves nothing. Its freed rows may have been
-        # reused under other names, so it may be out of order.
+        # If the row is not found in the list of a deleted snapshot, older lists may still have it.
+        # Freed rows in such a list may have been reused under other names, which breaks its order
+        # and so the binary search.
         elif snapshot_id not in ns.snapshots.deleted_snapshots:
             return  # This version and all older ones were made before the row was linked.
 

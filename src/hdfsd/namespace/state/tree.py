@@ -441,7 +441,8 @@ class Namespace:
         self._directories[""] = ROOT
 
     def path_of_row(self, row: int) -> str:
-        """Returns the path of a row, which may be a snapshot copy, also one of the root."""
+        """Returns the path of a row. The row may be a snapshot's copy of an inode, even of the
+        root."""
         parts: list[bytes] = []
         while (parent := self.parents[row]) != NO_ROW:
             parts.append(self.names[row])
