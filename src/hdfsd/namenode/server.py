@@ -12,7 +12,6 @@ from hdfsd.base.errors import StorageError, one_error
 from hdfsd.base.ids import Address, NamespaceInfo
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.kms.client import key_provider
-from hdfsd.namenode.background.crash_recovery import CrashRecovery
 from hdfsd.namenode.background.file_keys import KeySource, MakeProvider
 from hdfsd.namenode.background.loader import load_in_steps, load_with_settings, replay_local
 from hdfsd.namenode.background.monitors import Monitors
@@ -34,6 +33,7 @@ from hdfsd.namenode.edits.inotify_reader import EventReader
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.edits.local_reader import LocalReader
 from hdfsd.namenode.edits.shared_journal import check_shared_edits, open_journal, open_writer
+from hdfsd.namenode.ha.crash_recovery import CrashRecovery
 from hdfsd.namenode.ha.lifecycle import Lifecycle
 from hdfsd.namenode.ha.token_logins import verify_token
 from hdfsd.namenode.rpc_servers import find_callers, handler_context, start_servers

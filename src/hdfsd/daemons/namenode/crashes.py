@@ -2,7 +2,7 @@
 
 All NameNodes replay the same edits, so a bug in a fast path would end each of them at each start.
 The plain rules handle one row at a time, in Python. A crash leaves a mark in the name directories,
-which `namenode.background.crash_recovery` removes once the fast paths are safe again.
+which `namenode.ha.crash_recovery` removes once the fast paths are safe again.
 """
 
 from __future__ import annotations

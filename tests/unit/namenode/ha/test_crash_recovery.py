@@ -6,7 +6,7 @@ import asyncio
 from typing import Any
 
 from hdfsd.base.errors import StorageError
-from hdfsd.namenode.background.crash_recovery import CrashRecovery
+from hdfsd.namenode.ha.crash_recovery import CrashRecovery
 from hdfsd.namenode.storage.crash_mark import mark_paths, read_mark
 from hdfsd.namenode.storage.image_check import checker
 from hdfsd.ports.forked_writer import SnapshotLost
