@@ -172,7 +172,8 @@ class Writer:
                 writer.disconnect()
                 return
             self._recover(file, "the writer gives up")
-            for _ in range(self._dice.below(3)):
+            # Nobody has asked to recover a lost file, so it must not get new synced bytes.
+            for _ in range(0 if self._is_beyond_recovery(file) else self._dice.below(3)):
                 self._write_in_vain(file, writer)
         except HdfsdError as error:
             if self._work.is_calm and self._pipeline_size:
