@@ -241,7 +241,8 @@ class Committer:
                 await self._release_completed()
                 if self._roll is not None or self._next_first_txid is not None:
                     await self._roll_segment()
-                if self._closing is not None:
+                # A roll that was requested during the last one must still get its answer.
+                if self._closing is not None and self._roll is None:
                     await self._end_segment()
                     self._closing.set_result(None)
                     return

@@ -527,3 +527,22 @@ def test_close_raises_if_the_quorum_is_lost() -> None:
             assert isinstance(ended, QuorumLost)
 
     asyncio.run(play())
+
+
+def test_close_finishes_a_roll_that_was_asked_for_during_another() -> None:
+    async def play() -> None:
+        later: list[asyncio.Future[Any]] = []
+
+        async def on_segment(first_txid: TxId) -> None:
+            if first_txid == 3:
+                later.extend(map(asyncio.ensure_future, (committer.roll(), committer.close())))
+                await turns()
+
+        local, shared, clock = Local(), Shared(), ManualClock()
+        committer = Committer(local=local, shared=shared, clock=clock, on_segment=on_segment)  # type: ignore[arg-type]
+        await committer.open(TxId(0))
+        assert await asyncio.gather(committer.roll(), committer.run()) == [3, None]
+        await turns()
+        assert [one.result() for one in later] == [5, None]
+
+    asyncio.run(play())
