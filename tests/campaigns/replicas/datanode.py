@@ -59,6 +59,8 @@ class DataNode:
     links: list[Link] = field(default_factory=list)
     is_up: bool = True
     has_lost_disk: bool = False
+    has_hidden_replica: bool = False
+    """Whether a report had the state RUR, of which a NameNode records nothing."""
     load: int = 0
     slow_peer: str = ""
     """The HTTP address of a DataNode that this one reports as slow."""

@@ -105,7 +105,10 @@ def _state_of(node: DataNode, replica: Replica) -> ReplicaState:
     """DataNodes of earlier versions report that a replica is under recovery."""
     is_marked = node.is_hadoop and replica.block.block_id in node.recovering
     is_final = replica.state is ReplicaState.FINALIZED
-    return ReplicaState.RUR if is_marked and not is_final else replica.state
+    if is_marked and not is_final:
+        node.has_hidden_replica = True
+        return ReplicaState.RUR
+    return replica.state
 
 
 def break_report(report: datanode.StorageBlockReportProto, dice: SimDice) -> None:

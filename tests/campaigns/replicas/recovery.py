@@ -52,13 +52,18 @@ def _end_faults(cluster: Cluster) -> None:
 
 
 def _help(cluster: Cluster) -> None:
-    """Does what needs an operator or a client, and what the scan of cache directives does."""
+    """Does what needs an operator or hours, and what the scan of cache directives does."""
     active = cluster.leader
     if all(link.is_settled for link in cluster.links_of(active)):
         for namenode in cluster.namenodes:
             if namenode.blocks.safe_mode.active:
                 action = pb.SAFEMODE_FORCE_EXIT if namenode is active else pb.SAFEMODE_LEAVE
                 namenode.ask("setSafeMode", pb.SetSafeModeRequestProto(action=action))
+    for node in cluster.datanodes:
+        if node.has_hidden_replica:  # Only a periodic report shows such a replica again.
+            node.has_hidden_replica = False
+            node.recovering.clear()
+            node.report_all()
     if cluster.cache_wishes or len(active.blocks.cached):
         cluster.works.start(active.blocks.cached.assign(cluster.cache_wishes), active)
 
