@@ -172,7 +172,12 @@ class Link:
         request = messages.changes(self.node, taken)
         self.namenode.datanode_service._count_report(request.registration)
         steps = self.namenode.blocks.reports.process_changes(request, self._clock.ms)
-        self._call(steps, partial(self.changes.put_back, taken))
+
+        def put_back() -> None:
+            self.changes.put_back(taken)
+            self.wants_report |= any(change.moved_from for change in taken)
+
+        self._call(steps, put_back)
 
     def flush_changes(self) -> None:
         """Works like `send_changes` without pauses. The DataNode must be registered."""

@@ -147,3 +147,12 @@ def test_a_late_report_of_an_older_stamp_does_not_hide_a_surplus_replica(world: 
     world.change("a", RECEIVING, block(0, stamp=1000))
     world.received("a", surplus)
     assert not world.manager.blocks.corrupt
+
+
+def test_the_result_of_a_recovery_does_not_undo_a_reported_move(world: World) -> None:
+    world.add_node("a", storages=2)
+    written = world.add_block(replication=1, open_=True)
+    world.received("a", written, storage=1)
+    world.manager.edits.update_block(InodeId(16386), written, written, True)
+    world.manager.recoveries.finish_recovery(written, [world.storage("a", 0)])
+    assert [world.storage("a", index).rows.count for index in (0, 1)] == [0, 1]

@@ -150,7 +150,9 @@ class BlockRecoveries:
             self._store(row, list(filter(None, targets)))
 
     def _store(self, row: int, targets: Sequence[Storage]) -> None:
-        for storage in targets:
-            if not storage.is_lost:  # It may have been lost since the primary updated it.
+        # Since the primary has updated a replica, it may have moved to another volume or been lost.
+        reported = {storage.node: storage for storage in self._blocks.good_holders(row)}
+        for storage in (reported.get(target.node, target) for target in targets):
+            if not storage.is_lost:
                 self._reconciler.store(row, storage)
         self._decommission.pipeline_changed(targets)

@@ -465,6 +465,9 @@ class Actor:
                 await self._send("blockReceivedAndDeleted", reports.encode(changes))
             except HdfsdError:
                 self._pending.put_back(changes)
+                if any(change.moved_from for change in changes):
+                    # The call may have taken effect, so the NameNode may expect either volume.
+                    self._schedule.full_report_wanted(self._clock.now_ms())
                 raise
 
     async def _report_corrupt(self, registered: datanode.DatanodeRegistrationProto) -> None:

@@ -412,6 +412,17 @@ def test_a_failed_report_is_sent_again() -> None:
     play(act)
 
 
+def test_a_failed_report_of_a_move_is_followed_by_a_full_report() -> None:
+    async def act(scene: Scene) -> None:
+        await scene.one.wait(lambda: "report" in scene.one.names())
+        scene.one.failures["changes"] = [IOFault("not now")]
+        moved = BlockChange("DS-1", BlockStatus.RECEIVED, BLOCK, moved_from="DS-2")
+        scene.nameservice.replica_changed(moved)
+        await scene.one.wait(lambda: scene.one.names().count("report") == 2)
+
+    play(act)
+
+
 def test_corrupt_replicas_are_reported() -> None:
     async def act(scene: Scene) -> None:
         await scene.one.wait(lambda: "report" in scene.one.names())
