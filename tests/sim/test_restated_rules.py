@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import linecache
+import pkgutil
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -12,18 +12,18 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import HadoopIllegalArgument
-from hdfsd.base.twins import TWINS
 from hdfsd.namespace import mutate
 from hdfsd.namespace.mutate import names
 from tests.conftest import ROOT
 from tests.support.branch_tracing import BranchTracer
 from tests.support.fakes.served_namenode import ServedNameNode
+from tests.support.restated_rules import all_marks, area_of, marked_code, one_sided
 from tests.support.twin_seeds import compare_unusual_calls
 
 pytestmark = [pytest.mark.sim, pytest.mark.usefixtures("extension")]
 
 SEEDS_MAX = 80
-RULES = str(Path(mutate.__file__).parent)
+RULES = (str(Path(mutate.__file__).parent),)
 
 ONE_SIDED = {
     # `resolve` has refused the other cases.
@@ -48,7 +48,7 @@ class Comparison:
     """Runs the random comparison, and watches what the NameNode without the extension does."""
 
     def __init__(self, patch: pytest.MonkeyPatch) -> None:
-        self._twins = {function.__code__: twin for function, twin in TWINS.items()}
+        self._twins = marked_code("extension")
         self._tracer = BranchTracer(self._twins, RULES)
         self._native: dict[bytes, set[CodeType]] = {}
         """The functions that the extension has called, for each call that it has answered."""
@@ -87,23 +87,18 @@ class Comparison:
         for code in self._bypassed - self._twins.keys():
             if "<" not in code.co_name:
                 yield f"the extension bypasses {code.co_qualname}: mark it with `restated_in`"
-        for code, twin in self._twins.items():
-            for line in self._tracer.one_sided(code):
-                if linecache.getline(code.co_filename, line).strip() in ONE_SIDED:
-                    continue
-                yield (
-                    f"{Path(code.co_filename).name}:{line}: no random call takes both ways of a"
-                    f" condition in {code.co_qualname}. Its twin is {twin} in native/src/namenode:"
-                    " add the rule there or make it decline, and add the case to"
-                    " tests/support/unusual_calls.py"
-                )
+        yield from one_sided(self._tracer, self._twins, ONE_SIDED)
 
 
-def test_every_twin_exists() -> None:
-    for twin in TWINS.values():
-        module, function = twin.split("::")
-        source = (ROOT / f"native/src/namenode/{module}.rs").read_text()
-        assert re.search(rf"\bfn {function}\b", source), twin
+def test_every_twin_exists_and_has_a_comparison() -> None:
+    for twin in set().union(*all_marks().values()):
+        assert area_of(twin)
+        if "::" in twin:
+            module, function = twin.split("::")
+            source = (ROOT / f"native/src/namenode/{module}.rs").read_text()
+            assert re.search(rf"\bfn {function}\b", source), twin
+        else:
+            assert callable(pkgutil.resolve_name(f"hdfsd.{twin}"))
 
 
 def test_random_calls_take_every_branch_of_a_restated_rule(monkeypatch: pytest.MonkeyPatch) -> None:

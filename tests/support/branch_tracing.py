@@ -17,11 +17,14 @@ from typing import Any
 
 
 class BranchTracer:
-    def __init__(self, watched: Iterable[CodeType], directory: str) -> None:
-        """Follows the jumps of the `watched` functions, and notes all calls in `directory`."""
+    def __init__(self, watched: Iterable[CodeType], places: tuple[str, ...]) -> None:
+        """Follows the jumps of the `watched` functions, and notes all calls in `places`, which are
+        files or directories."""
         self._steps: dict[CodeType, set[tuple[int, int]]] = {code: set() for code in watched}
         """The offsets of the instructions that have followed each other."""
-        self._directory = directory
+        self._places = places
+        self._finished: set[CodeType] = set()
+        """The functions whose conditions have all gone both ways. Tracing them would cost time."""
 
     @contextmanager
     def tracing(self, *, jumps: bool) -> Iterator[set[CodeType]]:
@@ -30,10 +33,11 @@ class BranchTracer:
 
         def on_call(frame: FrameType, *_: object) -> Any:
             code = frame.f_code
-            if not code.co_filename.startswith(self._directory):
+            if not code.co_filename.startswith(self._places):
                 return None
             called.add(code)
-            return self._follow(frame) if jumps and code in self._steps else None
+            is_followed = jumps and code in self._steps and code not in self._finished
+            return self._follow(frame) if is_followed else None
 
         former = sys.gettrace()
         sys._getframe().f_trace_opcodes = True  # Python 3.12 needs that before `settrace`.
@@ -58,6 +62,8 @@ class BranchTracer:
 
     def one_sided(self, code: CodeType) -> list[int]:
         """Returns the lines with a condition that has not been both true and false."""
+        if code in self._finished:
+            return []
         followers = defaultdict(set)
         for offset, following in self._steps[code]:
             followers[offset].add(following)
@@ -66,6 +72,8 @@ class BranchTracer:
         for place, offsets in _conditions(code):
             ways = set().union(*(followers[offset] for offset in offsets)) - set(offsets)
             is_two_sided[place] |= len(ways) > 1
+        if all(is_two_sided.values()):
+            self._finished.add(code)
         return sorted({place.lineno for place, is_done in is_two_sided.items() if not is_done})
 
 

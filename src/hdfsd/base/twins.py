@@ -1,6 +1,6 @@
-"""Core. Marks the functions whose rule the extension restates (D19).
+"""Core. Marks the functions whose rule the extension or a batch restates (D19).
 
-The gate compares both on random calls, and fails unless those take every branch of a marked
+The gate compares both on random input, and fails unless that takes every branch of a marked
 function. So a new rule there has to be added to the twin too, or make it decline.
 """
 
@@ -11,16 +11,16 @@ from typing import TypeVar
 
 F = TypeVar("F", bound=Callable[..., object])
 
-TWINS: dict[Callable[..., object], str] = {}
-"""The twin of each marked function that has been imported."""
+TWINS: dict[Callable[..., object], tuple[str, ...]] = {}
+"""The twins of each marked function that has been imported."""
 
 
-def restated_in(twin: str) -> Callable[[F], F]:
-    """Marks a function, and leaves it unchanged. `twin` names a module of native/src/namenode and a
-    function in it, for example "writes::rename"."""
+def restated_in(*twins: str) -> Callable[[F], F]:
+    """Marks a function, and leaves it unchanged. A twin in native/src/namenode is named like
+    "writes::rename", and a twin in Python by its dotted name below `hdfsd`."""
 
     def mark(function: F) -> F:
-        TWINS[function] = twin
+        TWINS[function] = (*twins, *TWINS.get(function, ()))
         return function
 
     return mark

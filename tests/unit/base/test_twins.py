@@ -12,4 +12,4 @@ def test_a_marked_function_is_recorded_and_not_wrapped() -> None:
 
     with patch.dict(TWINS):
         assert restated_in("writes::rename")(rule) is rule
-        assert TWINS[rule] == "writes::rename"
+        assert TWINS[rule] == ("writes::rename",)
