@@ -11,11 +11,18 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from types import MappingProxyType
+from typing import TYPE_CHECKING, TypeVar
 
 from hdfsd.base.errors import IllegalArgument
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.wire.messages import hdfs
 
+if TYPE_CHECKING:
+    import numpy as np
+    from numpy.typing import NDArray
+
+Amount = TypeVar("Amount", int, "NDArray[np.int64]")
+"""A number or an array of numbers. A formula for both may use only operators."""
 UNITS_MAX = 16
 """The number of block ids that each group takes."""
 _NAME = re.compile(r"([a-z][a-z-]*)-([0-9]{1,9})-([0-9]{1,9})(?:-([0-9]{1,6})k)?")
@@ -52,11 +59,13 @@ class Layout:
     def stripe_bytes(self) -> int:
         return self.data_units * self.cell_bytes
 
-    def unit_bytes(self, group_bytes: int, index: int) -> int:
+    def unit_bytes(self, group_bytes: Amount, index: int) -> Amount:
         """Returns the length of a unit. A parity unit is as long as the first data unit."""
-        stripes, rest = divmod(group_bytes, self.stripe_bytes)
-        before = index * self.cell_bytes if index < self.data_units else 0
-        return stripes * self.cell_bytes + min(max(0, rest - before), self.cell_bytes)
+        cell, stripe = self.cell_bytes, self.stripe_bytes
+        stripes, before = group_bytes // stripe, index * cell if index < self.data_units else 0
+        rest = group_bytes - stripes * stripe - before
+        has_full_cell, has_partial_cell = rest >= cell, (rest > 0) & (rest < cell)
+        return (stripes + has_full_cell) * cell + rest * has_partial_cell
 
     def unit(self, group: Block, index: int) -> Block:
         length = self.unit_bytes(group.num_bytes, index)
@@ -71,7 +80,8 @@ class Layout:
         """Returns the indices of the units that have a replica: empty data units have none."""
         return [*range(self.used_data_units(group_bytes)), *range(self.data_units, self.units)]
 
-    def stored_bytes(self, group_bytes: int) -> int:
+    def stored_bytes(self, group_bytes: Amount) -> Amount:
+        """Returns the bytes in all units of a group, including the parity."""
         return group_bytes + self.parity_units * self.unit_bytes(group_bytes, 0)
 
 

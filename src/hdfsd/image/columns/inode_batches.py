@@ -20,6 +20,7 @@ from hdfsd.image.columns.file_columns import DirectoryColumns, FileColumns, Plac
 from hdfsd.image.inodes import DELETED_BLOCK_BYTES, blocks_of
 from hdfsd.image.sections import ImageReader, Records
 from hdfsd.image.string_table import read_strings
+from hdfsd.namespace.state.file_space import of_blocks, size_and_space
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, SYMLINK
 from hdfsd.namespace.state.pending_recovery import parse_machine, parse_machine_after
 from hdfsd.namespace.state.storage_policy import policy_of_xattrs
@@ -115,23 +116,21 @@ class InodeBatches:
         """Returns the user and the group in a packed permission."""
         return self.strings.permission(permission)[:2]
 
-    def space_of(self, lengths: Iterable[int], replication: int, ec_policy: int) -> int:
-        """Returns the bytes on the disks for blocks or block groups of these lengths, but at most
-        the largest value of a column."""
-        if ec_policy:
-            return saturated(sum(map(self.layouts[ec_policy].stored_bytes, lengths)))
-        return saturated(sum(lengths) * (replication or 1))
+    def space_of(
+        self, lengths: Iterable[int], replication: int, ec_policy: int, open_bytes: int = 0
+    ) -> int:
+        """Returns the space from `file_space.of_blocks`, but at most a column's largest value."""
+        striping = self.layouts[ec_policy] if ec_policy else None
+        return saturated(of_blocks(lengths, replication, striping, open_bytes)[1])
 
-    def counted_lengths(self, file: pb.INodeSection.INodeFile) -> list[int]:
-        """Returns the lengths of a file's blocks. One that is being written counts as full."""
+    def counted_blocks(self, file: pb.INodeSection.INodeFile) -> tuple[list[int], int]:
+        """Returns the lengths of a file's finished blocks, and the `open_bytes` for `space_of`."""
         lengths = _lengths(file)
         if lengths and file.HasField("fileUC"):
             machine, _ = parse_machine(file.fileUC.clientMachine)
             if parse_machine_after(machine, blocks_of(file.blocks[-1:])[0])[1]:
-                policy = file.erasureCodingPolicyID
-                units = self.layouts[policy].data_units if policy else 1
-                lengths[-1] = file.preferredBlockSize * units
-        return lengths
+                return lengths[:-1], file.preferredBlockSize
+        return lengths, 0
 
     def _batch(self, first: int, spans: Places) -> InodeBatch:
         data, places = self.records.data[first : int(spans[-1, 1])], spans - first
@@ -160,13 +159,14 @@ class InodeBatches:
         for rows, lengths in files.blocks:
             files.fits[rows] &= lengths < _BLOCK_BYTES_END
         policies = np.where(files.fits, files.ec_policy, 0)
-        space = files.size * np.where(policies, 1, np.maximum(files.replication, 1)).astype("u8")
+        replications = files.replication.astype(np.int64)
+        _, space = size_and_space(files.size.astype(np.int64), replications)
         for policy in np.unique(policies[policies > 0]).tolist():
-            layout = self.layouts[policy]
+            layout, stored = self.layouts[policy], np.zeros_like(space)
             for rows, lengths in files.blocks:
-                stripes, rest = np.divmod(lengths, layout.stripe_bytes)
-                unit = stripes * layout.cell_bytes + np.minimum(rest, layout.cell_bytes)
-                space[rows] += np.where(policies[rows] == policy, unit * layout.parity_units, 0)
+                stored[rows] += layout.stored_bytes(lengths.astype(np.int64))
+            _, striped = size_and_space(stored, replications, is_striped=True)
+            space = np.where(policies == policy, striped, space)
         return files.fits, {
             **_shared_columns(files),
             "accessed_ms": files.used,
@@ -197,12 +197,13 @@ class InodeBatches:
                 "space_quota": directory.dsQuota,
             }
         policy = file.erasureCodingPolicyID
+        finished, open_bytes = self.counted_blocks(file)
         return values | {
             "accessed_ms": file.accessTime,
             "has_acl": bool(file.acl.entries),
             "is_open": file.HasField("fileUC"),
             "length": saturated(sum(_lengths(file))),
-            "space": self.space_of(self.counted_lengths(file), file.replication, policy),
+            "space": self.space_of(finished, file.replication, policy, open_bytes),
             "blocks": len(file.blocks),
             "replication": file.replication,
             "block_size": file.preferredBlockSize,

@@ -116,7 +116,8 @@ class SnapshotDiffs:
             for name in diff.created:
                 by_name.pop(name, None)
                 left.pop(name, None)
-            # A deleted child hides a newer one of its name that Hadoop did not list as created.
+            # If "f" was deleted and created again, Hadoop may list only the deletion. The old "f"
+            # must then replace the new one.
             for child in diff.deleted.rows.tolist():
                 by_name[name := table.inode(child).name] = child
                 left.pop(name, None)
@@ -144,8 +145,9 @@ class SnapshotDiffs:
         """
         table, file = self._table, self._table.inode(row).file
         (_, last, _, most), *older = self._states(row, file, 0)
-        ids = (block.block_id for block in last)
-        real = dict(zip(ids, table.batches.counted_lengths(file), strict=True))
+        finished, open_bytes = table.batches.counted_blocks(file)
+        # A block that is being written gets the length 0 here, because `open_bytes` covers it.
+        real = dict(zip((block.block_id for block in last), [*finished, 0], strict=False))
         counted, holder, dropped = dict(real), -1, 0
         if older and older[0][0] >= newest_id:
             counted, most = {}, 0  # No snapshot has the state in which the file was deleted.
@@ -159,8 +161,10 @@ class SnapshotDiffs:
                 holder = max(holder, snapshot_id)
             counted |= tail
             dropped, most = dropped + sum(tail.values()), max(most, replication)
-        space = table.batches.space_of(counted.values(), most, file.erasureCodingPolicyID)
-        return holder, dropped, space
+        if open_bytes and last[-1].block_id not in counted:
+            open_bytes = 0
+        policy = file.erasureCodingPolicyID
+        return holder, dropped, table.batches.space_of(counted.values(), most, policy, open_bytes)
 
     def _states(
         self, row: int, file: pb.INodeSection.INodeFile, oldest_id: int

@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
 from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, NO_BLOCK
+from hdfsd.namespace.state.file_space import of_blocks
 from hdfsd.namespace.state.tree import Namespace
 
 
@@ -37,8 +38,7 @@ _UNCHANGED = Planned()
 
 
 def held(ns: Namespace, row: int, planned: Planned = _UNCHANGED) -> tuple[int, int]:
-    """Returns the bytes of a file in one replica and in all replicas. The former are 0 for a
-    striped file."""
+    """Returns the size and the space of a file, as `file_space` defines them."""
     if planned is _UNCHANGED and ns.blocks.ids[row] == NO_BLOCK and not _has_past(ns, row):
         return 0, 0
     kept, last_bytes, added, last_open, replication, has_left = planned
@@ -73,12 +73,8 @@ def held(ns: Namespace, row: int, planned: Planned = _UNCHANGED) -> tuple[int, i
         finished, unfinished = _dropped_blocks(ns, row, kept, states, has_left)
         lengths += finished
         full += unfinished
-    if layout.ec_policy_id:
-        striping = ns.retained.ec_policy(layout.ec_policy_id).layout
-        stored = sum(map(striping.stored_bytes, lengths))
-        return 0, stored + full * layout.block_size * striping.units
-    size = sum(lengths) + full * layout.block_size
-    return size, size * (replication or 1)
+    striping = ns.retained.ec_policy(layout.ec_policy_id).layout if layout.ec_policy_id else None
+    return of_blocks(lengths, replication, striping, full * layout.block_size)
 
 
 def _has_past(ns: Namespace, row: int) -> bool:

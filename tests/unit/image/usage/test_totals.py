@@ -11,7 +11,9 @@ import numpy as np
 import pytest
 
 from hdfsd.base.errors import CorruptData, FileNotFound, NotBuilt, PathIsNotDirectory
+from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.config.settings.namespace import Limits
+from hdfsd.editlog import ops
 from hdfsd.image.load import load
 from hdfsd.image.usage.report import report, tree_of
 from hdfsd.namespace.state import usage as quota_usage
@@ -100,3 +102,13 @@ def test_only_a_present_directory_is_found() -> None:
     ):
         with pytest.raises(error, match=cause):
             planted.usage().find(path)
+
+
+def test_an_open_group_counts_full_units_if_the_block_size_ends_within_a_cell() -> None:
+    planted, block_size = Planted(), 3 << 19
+    group, owner = Block(BlockId(-1 << 62), 0, GenStamp(1001)), ops.PermissionStatus("a", "b", 0)
+    file = planted.ns.last_inode_id + 1, "/f", 1, 0, 0, block_size, (group,), owner
+    planted.apply(ops.AddOp(*file, (), (), "c", "m", False, 0, 1))
+    usage = planted.usage()
+    assert usage.columns["disk_bytes"][usage.tree.root] == 9 * block_size
+    check_totals(usage, planted.ns)
