@@ -12,8 +12,9 @@ READY := $(VENV)/.ready
 MOUNT := $(VENV)/.mount
 # With REPORTS, each target writes a JUnit report into that directory.
 PYTEST = $(BIN)/python -m pytest $(if $(REPORTS),--junitxml=$(REPORTS)/$@$(PART).xml)
+TEST_FOLDERS := bench/tests tests
 # The files that use a marker. Every worker would otherwise collect all tests, only to drop most.
-marked = $(sort $(shell grep -rlE --include='test_*.py' 'mark\.$(1)\b' tests))
+marked = $(sort $(shell grep -rlE --include='test_*.py' 'mark\.$(1)\b' $(TEST_FOLDERS)))
 # All tests of a file run in one worker, and files start in the order of tests/conftest.py.
 SPREAD := --dist loadfile --no-loadscope-reorder
 # Tests of clusters mostly wait, so there are more of them at a time than processors.
@@ -206,7 +207,7 @@ test: $(READY)
 	$(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) $(ORDINARY) $(QUICK)
 
 test-rest: test-packages $(READY)
-	$(PYTEST) -n $(WORKERS) $(SPREAD) $(ORDINARY) $(addprefix --ignore=,tests/apps tests/sim $(QUICK)) tests
+	$(PYTEST) -n $(WORKERS) $(SPREAD) $(ORDINARY) $(addprefix --ignore=,tests/apps tests/sim $(QUICK)) $(TEST_FOLDERS)
 
 test-all: test-packages test test-rest
 

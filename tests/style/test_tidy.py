@@ -180,6 +180,14 @@ def test_banned_calls() -> None:
     assert not problems(check)
 
 
+def test_the_tests_do_not_import_the_benchmarks() -> None:
+    def check(path: Path) -> Iterator[str]:
+        if "bench" in path.read_text() and "bench" in imported_roots(path):
+            yield "imports bench, which imports tests: move it to bench/tests"
+
+    assert not problems(check, sorted((ROOT / "tests").rglob("*.py")))
+
+
 def unit_tests() -> list[Path]:
     return sorted(UNIT_TESTS.rglob("test_*.py"))
 
