@@ -19,6 +19,7 @@ import zlib
 from dataclasses import dataclass, replace
 from itertools import islice
 
+from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import TxId
 from hdfsd.editlog.codec import CHECKSUM_BYTES, LAYOUT_WITH_LENGTH, OLDEST_LAYOUT_VERSION
 from hdfsd.editlog.frames import FRAME_BYTES_MAX, FRAME_BYTES_MIN, FrameScanner, Run, walk
@@ -85,13 +86,22 @@ class EndFinder:
             return SegmentEnd(last, offset, damage=str(cause))
         if known_txid is not None:
             return SegmentEnd(last, offset)
-        tail, next_txid = bytes(self.tail), self._first_txid if last is None else last + 1
-        end = SegmentEnd(last, offset, lacks_padding=lacks_padding(tail, offset, next_txid))
-        if scanner.damage is None:
-            return end
-        if is_torn(tail, offset, next_txid):
-            return replace(end, torn=tail.rstrip(PADDING))
-        return replace(end, damage=str(scanner.damage))
+        next_txid = self._first_txid if last is None else last + 1
+        return judge_tail(SegmentEnd(last, offset), bytes(self.tail), next_txid, scanner.damage)
+
+
+def judge_tail(
+    end: SegmentEnd, tail: bytes, next_txid: int, flaw: CorruptData | None, fills: bytes = PADDING
+) -> SegmentEnd:
+    """Adds to `end` what follows the verified ops of an unfinished segment: padding, nothing, a
+    torn write or damage. `flaw` is the error that ended the scan, if any. `is_torn` explains the
+    other arguments."""
+    end = replace(end, lacks_padding=lacks_padding(tail, end.offset, next_txid))
+    if flaw is None:
+        return end
+    if is_torn(tail, end.offset, next_txid, fills):
+        return replace(end, torn=tail.rstrip(PADDING))
+    return replace(end, damage=str(flaw))
 
 
 def lacks_padding(tail: bytes, offset: int, next_txid: int) -> bool:

@@ -13,7 +13,7 @@ from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
 from hdfsd.editlog import segment
 from hdfsd.editlog.codec import CHECKSUM_BYTES, LAYOUT_WITH_LENGTH
-from hdfsd.editlog.segment_end import TAIL_BYTES_MAX, is_torn, lacks_padding
+from hdfsd.editlog.segment_end import TAIL_BYTES_MAX, SegmentEnd, judge_tail
 from hdfsd.namenode.storage.damage import is_damage
 
 
@@ -41,6 +41,7 @@ def examine(
 ) -> Copy:
     """Scans one copy. `was_begun` says that its header is known to have been synced, and
     `was_padded` that it is known to have ended with padding."""
+    # EndFinder can't do this scan, because it does not decode the ops of old layouts.
     scan = segment.Scan(NAMENODE_LAYOUT_VERSION, None, None, 0, 0, None)
     try:
         try:
@@ -49,8 +50,8 @@ def examine(
         except CorruptData as error:
             fills = segment.PADDING if was_begun else segment.PADDING + b"\0"
             tail = read(0, TAIL_BYTES_MAX)
-            is_damaged = was_padded or not is_torn(tail, 0, 0, fills)
-            return Copy(path, None, error, is_damaged, _written_bytes(tail))
+            end = judge_tail(SegmentEnd(None, 0), tail, first_txid, error, fills)
+            return Copy(path, None, error, was_padded or bool(end.damage), _written_bytes(tail))
         if scan.layout_version > LAYOUT_WITH_LENGTH:
             return Copy(path, scan.last_txid, scan.damage, size_bytes=scan.end_offset)
         tail = read(scan.end_offset, TAIL_BYTES_MAX)
@@ -59,13 +60,12 @@ def examine(
             raise
         return Copy(path, scan.last_txid, CorruptData(path, None, str(error.strerror)), True)
     offset, next_txid = scan.end_offset, first_txid + scan.op_count
-    if was_padded and lacks_padding(tail, offset, next_txid):
+    end = judge_tail(SegmentEnd(scan.last_txid, offset), tail, next_txid, scan.damage)
+    if was_padded and end.lacks_padding:
         flaw = CorruptData(path, offset, f"the file was shortened to {offset + len(tail)} bytes")
         return Copy(path, scan.last_txid, flaw, True, offset)
-    if scan.damage is None:
-        return Copy(path, scan.last_txid, size_bytes=offset)
-    torn = is_torn(tail, offset, next_txid)
-    return Copy(path, scan.last_txid, scan.damage, not torn, offset + _written_bytes(tail))
+    size_bytes = offset + (_written_bytes(tail) if scan.damage else 0)
+    return Copy(path, scan.last_txid, scan.damage, bool(end.damage), size_bytes)
 
 
 def _written_bytes(tail: bytes) -> int:
