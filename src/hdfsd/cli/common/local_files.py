@@ -76,9 +76,14 @@ def replaced(path: str) -> Iterator[BinaryIO]:
 
 def images_in(directories: Iterable[Path]) -> list[Path]:
     """Returns the complete images in those of the directories that exist, the newest first."""
+    return [path for _, path in images_with_txids(directories)]
+
+
+def images_with_txids(directories: Iterable[Path]) -> list[tuple[int, Path]]:
+    """Works like `images_in`, and gives the last transaction of each image too."""
     found = []
     for directory in directories:
         with suppress(FileNotFoundError):
             found += [(parse_image(path.name), path) for path in directory.iterdir()]
-    images = [(one.txid, path) for one, path in found if one and one.kind == "fsimage"]
-    return [path for _, path in sorted(images, reverse=True)]
+    images = ((one.txid, path) for one, path in found if one and one.kind == "fsimage")
+    return sorted(images, reverse=True)

@@ -7,7 +7,6 @@ Name servers and mounts may hang, so each look-up has a thread of its own and a 
 from __future__ import annotations
 
 import fcntl
-import glob
 import os
 import resource
 import socket
@@ -18,10 +17,12 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 from typing import TypeVar
 
 from hdfsd import __version__
 from hdfsd.base.errors import HdfsdError
+from hdfsd.cli.common.local_files import images_with_txids
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import directories
 from hdfsd.config.nameservices import LOCATION, SharedDirectory
@@ -30,7 +31,6 @@ from hdfsd.daemons.service_user import service_user, user_name
 from hdfsd.doctor.collector import hosts, members
 from hdfsd.doctor.description import Directory, Machine
 from hdfsd.doctor.machine_rules import DATANODE, JOURNALNODE, NAMENODE
-from hdfsd.editlog import files
 from hdfsd.io.files.disk import LOCK_NAME
 from hdfsd.io.security.login import RealLogin
 from hdfsd.io.site import is_local_host
@@ -232,8 +232,10 @@ def _directory(daemon: str, path: str, uid: int | None = None) -> Directory:
 
 
 def _newest_image(current: str) -> int | None:
-    images = map(files.parse_image, glob.glob("fsimage_[0-9]*", root_dir=current))
-    return max((image.txid for image in images if image is not None), default=None)
+    try:
+        return next((txid for txid, _ in images_with_txids([Path(current)])), None)
+    except OSError:  # The other facts about a directory that can't be listed are still useful.
+        return None
 
 
 def _locked_by(path: str) -> int:
