@@ -3,17 +3,24 @@
 Such a file must keep Hadoop's format, so `Disk.write_atomic` stores the copy in its inode. Hadoop
 replaces these files by a rename, which leaves no outdated copy behind. An administrator may edit
 one in place. That changes its time of modification, which damage does not.
+
+A longer file, such as VERSION, may have a seal instead of the copy. A seal is a digest, which is
+enough to undo a flipped bit.
 """
 
 from __future__ import annotations
 
 import errno
 import logging
+from hashlib import sha1
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.ports.disk import Disk
 
 log = logging.getLogger(__name__)
+
+SEAL_PREFIX = b"sha1:"
+SEALED_BYTES_MAX = 1024
 
 
 async def read_healed(disk: Disk, path: str, limit: int) -> bytes:
@@ -45,10 +52,9 @@ def was_edited(disk: Disk, path: str) -> bool:
     return disk.spare_mtime_ms(path) not in (None, disk.mtime_ms(path))
 
 
-def seal_unless_edited(disk: Disk, path: str) -> bytes:
-    """Returns the digest that the inode of a larger file holds instead of a spare copy. Returns
-    empty bytes if the file was edited since, because the digest is then outdated."""
-    return b"" if was_edited(disk, path) else disk.read_spare(path)
+def unflipped_unless_edited(disk: Disk, path: str, data: bytes) -> bytes:
+    """Returns `data`, which was read from `path`, with a flipped bit undone. Writes nothing."""
+    return data if was_edited(disk, path) else unflipped(data, disk.read_spare(path))
 
 
 def check_header(disk: Disk, path: str, header: bytes) -> None:
@@ -63,4 +69,24 @@ def is_damaged(data: bytes, spare: bytes) -> bool:
     start = data[: len(spare)]
     if start == spare or len(start) < len(spare):
         return False
-    return not any(start) or (int.from_bytes(start) ^ int.from_bytes(spare)).bit_count() == 1
+    return not any(start) or unflipped(data, spare) != data
+
+
+def seal_of(data: bytes) -> bytes:
+    """Returns a digest for `Disk.keep_spare`, for a file that is too long to be kept there."""
+    return SEAL_PREFIX + sha1(data, usedforsecurity=False).digest()
+
+
+def unflipped(data: bytes, seal: bytes) -> bytes:
+    """Returns the former content if `data` differs from it by one bit. `seal` is the result of
+    `seal_of`, or a spare copy of the file's start. Any other change may be an administrator's or
+    Hadoop's, so `data` is returned as it is."""
+    if not seal.startswith(SEAL_PREFIX):
+        difference = int.from_bytes(data[: len(seal)]) ^ int.from_bytes(seal)
+        if len(data) >= len(seal) and difference.bit_count() == 1:
+            return seal + data[len(seal) :]
+    elif seal != seal_of(data) and len(data) <= SEALED_BYTES_MAX:
+        for bit in range(8 * len(data)):
+            if seal_of(content := (int.from_bytes(data) ^ 1 << bit).to_bytes(len(data))) == seal:
+                return content
+    return data

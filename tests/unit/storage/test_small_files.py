@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from hdfsd.io.files.disk import SPARE_TIME_ATTRIBUTE, RealDisk
-from hdfsd.storage.small_files import read_healed
+from hdfsd.storage.small_files import read_healed, seal_of, unflipped
 from tests.support.real.files import damage_in_place, edit_in_place
 
 
@@ -42,6 +42,17 @@ def test_an_edit_stays_and_is_protected_from_then_on(path: Path, content: bytes)
     assert healed(path) == content
     damage_in_place(path, 0, bytes([content[0] ^ 1]))
     assert healed(path) == content
+
+
+@pytest.mark.parametrize("kept", [seal_of(b"id=40\n"), b"id=40\n", b"id=40"])
+def test_a_seal_and_a_copy_undo_exactly_one_flipped_bit(kept: bytes) -> None:
+    assert unflipped(b"id=41\n", kept) == b"id=40\n"
+    for other in b"id=40\n", b"id=43\n", b"id=", bytes(6):
+        assert unflipped(other, kept) == other
+
+
+def test_nothing_is_undone_without_a_seal_or_a_copy() -> None:
+    assert unflipped(b"id=41", b"") == b"id=41"
 
 
 def test_zeros_are_no_edit(path: Path) -> None:

@@ -27,9 +27,9 @@ from hdfsd.config.nameservices import (
 )
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.namenode.server import NameNodeServer
-from hdfsd.namenode.storage.damage import is_damage, seal_of, unflipped
+from hdfsd.namenode.storage.damage import is_damage
 from hdfsd.ports.disk import Disk
-from hdfsd.storage.small_files import seal_unless_edited
+from hdfsd.storage.small_files import seal_of, unflipped_unless_edited
 from hdfsd.storage.upgrade_states import CURRENT
 
 log = logging.getLogger(__name__)
@@ -62,7 +62,7 @@ def _read(disk: Disk, path: str) -> str | None:
             raise
         log.warning("ignoring a damaged record: %s", error)
         return None
-    if b"\0" in raw or raw != unflipped(raw, seal_unless_edited(disk, path)):
+    if b"\0" in raw or raw != unflipped_unless_edited(disk, path, raw):
         log.warning("ignoring the damaged record %s", path)
         return None
     return raw.decode(errors="replace").strip()

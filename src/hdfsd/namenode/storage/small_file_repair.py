@@ -9,12 +9,12 @@ from contextlib import suppress
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import NamespaceInfo
-from hdfsd.namenode.storage.damage import is_damage, seal_of, unflipped
+from hdfsd.namenode.storage.damage import is_damage
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namespace.ways_back import WayBack
 from hdfsd.ports.disk import Disk
 from hdfsd.storage.name_version import VERSION, parse_version, render_version
-from hdfsd.storage.small_files import read_healed, seal_unless_edited
+from hdfsd.storage.small_files import read_healed, seal_of, unflipped_unless_edited
 from hdfsd.storage.upgrade_states import CURRENT, RESTORED, SEEN_TXID
 
 log = logging.getLogger(__name__)
@@ -74,7 +74,7 @@ class SmallFileRepair:
     async def _read_sealed(self, path: str) -> bytes:
         """Reads a file, and undoes a bit that has flipped since the last start."""
         raw = self._disk.read(path, limit=FILE_BYTES_MAX)
-        content = unflipped(raw, seal_unless_edited(self._disk, path))
+        content = unflipped_unless_edited(self._disk, path, raw)
         if content != raw:
             directory, _, name = path.rsplit("/", 2)
             await self._replace(name, {directory: ValueError("a bit has flipped")}, [content])
