@@ -138,8 +138,7 @@ class InodeUnpacker:
             if not has_valid_texts(file.fileUC):
                 raise ValueError(f"the writer of inode {inode_id} is not UTF-8")
             writer = (file.fileUC.clientName, file.fileUC.clientMachine)
-        replication = 1 if policy_id else file.replication
-        layout = FileLayout(replication, file.preferredBlockSize, file.storagePolicyID, policy_id)
+        layout = FileLayout(file.replication, file.preferredBlockSize, file.storagePolicyID, policy_id)
         return FileRow(
             InodeId(inode_id),
             name,
@@ -189,7 +188,8 @@ class InodeUnpacker:
         return self._strings.acl(pb.INodeSection.AclFeatureProto.FromString(message))
 
     def xattrs(self, message: bytes) -> tuple[XAttr, ...]:
-        """Works like `acl` for xattrs."""
+        """Returns the xattrs in an encoded message. Raises DecodeError if the message is damaged,
+        and KeyError for an unknown name."""
         feature = pb.INodeSection.XAttrFeatureProto.FromString(message)
         if not feature.IsInitialized():
             raise DecodeError("an xattr has no name")
@@ -202,15 +202,18 @@ class InodeUnpacker:
         return self._strings.xattrs(feature) == (XAttr(XATTR_RAW, KEY_XATTR),)
 
     def layout(self, layout: FileLayout) -> int:
-        """Returns the index of a layout in the namespace. Raises KeyError for an unknown erasure
-        coding policy, and ValueError for a replication that the block map can't hold."""
+        """Returns the index of a layout in the namespace. A striped file gets the replication 1,
+        whatever the image says. Raises KeyError for an unknown erasure coding policy, and
+        ValueError for a replication that the block map can't hold."""
         index = self._layouts.get(layout)
         if index is None:
-            if layout.replication > _REPLICATION_MAX:
-                raise ValueError(f"the replication is {layout.replication}")
+            kept = layout
             if layout.ec_policy_id:
                 self._namespace.retained.ec_policy(layout.ec_policy_id)
-            index = self._layouts[layout] = self._namespace.intern_layout(layout)
+                kept = layout._replace(replication=1)
+            elif layout.replication > _REPLICATION_MAX:
+                raise ValueError(f"the replication is {layout.replication}")
+            index = self._layouts[layout] = self._namespace.intern_layout(kept)
         return index
 
     def permission(self, packed: int) -> int:
@@ -244,7 +247,7 @@ def without_marks(blocks: tuple[Block, ...], block_size: int) -> tuple[Block, ..
 def repaired_blocks(
     inode_id: int, blocks: tuple[Block, ...], block_size: int, repairs: Repairs
 ) -> tuple[Block, ...]:
-    """Works like `without_marks`, and reports a change."""
+    """Returns the blocks as `without_marks` does, and notes a repair if any was marked."""
     for block in blocks:
         if block.num_bytes == DELETED_BLOCK_BYTES:
             problem = f"inode {inode_id} has blocks that Hadoop has deleted"

@@ -40,8 +40,8 @@ class Cursors:
     def __init__(self, data: bytes, starts: Positions, ends: Positions) -> None:
         """Starts at the beginning of each message. `starts` and `ends` are the bounds of the
         messages in `data`, in ascending order."""
-        self._first = int(starts[0])
-        padded = data[self._first : int(ends[-1])] + _PADDING
+        self._first, end = (int(starts[0]), int(ends[-1])) if len(starts) else (0, 0)
+        padded = data[self._first : end] + _PADDING
         self._bytes = np.frombuffer(padded, np.uint8)
         self._words: Numbers = np.ndarray(len(padded) - WORD, "<u8", padded, strides=(1,))
         """The 8 bytes from each position on."""
@@ -72,7 +72,7 @@ class Cursors:
         return seen
 
     def expect(self, expected: bytes) -> None:
-        """Passes over bytes that every fitting message has."""
+        """Passes over these bytes. A message that has other bytes there does not fit."""
         for at in range(0, len(expected), WORD):
             part = expected[at : at + WORD]
             mask = np.uint64((1 << (8 * len(part))) - 1)
@@ -90,7 +90,8 @@ class Cursors:
         return values
 
     def _number(self, word: Numbers) -> tuple[Numbers, NDArray[np.bool_]]:
-        """Reads up to 7 bytes of a varint, and returns their value and whether they are all."""
+        """Reads up to 7 bytes of a varint, and returns their value and whether the varint has
+        ended within them."""
         last = ~word & _LAST_BITS
         # This mask covers the bytes of the value, without the last continuation bit.
         below = ((last & (~last + _ONE)) - _ONE) & _SEVEN_BYTES
@@ -130,9 +131,13 @@ class Cursors:
         self.at += sizes
         return self.at + self._first - sizes, self.at + self._first
 
-    def repeated(self, tag: int) -> tuple[Positions, Self]:
-        """Passes over a list of nested messages, each shorter than 128 bytes. Returns the index
-        of the outer message and a cursor for all of them, in order."""
+    def repeated(self, tag: int, count_max: int | None = None) -> tuple[Positions, Self]:
+        """Passes over a list of nested messages, each shorter than 128 bytes, and stops after
+        `count_max` of them.
+
+        Returns the index of each nested message's outer message, and cursors for the nested
+        messages. If three messages have lists of 2, 0 and 1 items, the indexes are [0, 0, 2].
+        """
         active = np.flatnonzero(self.fits)
         at, owners, starts = self.at[active], [], []
         while True:
@@ -140,9 +145,9 @@ class Cursors:
             active, at = active[goes_on], at[goes_on]
             owners.append(active)
             starts.append(at)
-            if not len(active):
-                break
             self.at[active] = at = at + 2 + self._bytes[at + 1]
+            if not len(active) or len(owners) == count_max:
+                break
         outer, at = (np.sort(np.concatenate(found), kind="stable") for found in (owners, starts))
         nested, sizes = self.some(outer), self._bytes[at + 1]
         nested.at, nested.ends, nested.fits = at + 2, at + 2 + sizes, sizes < 0x80

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, TypeAlias
@@ -16,41 +16,38 @@ from numpy.typing import NDArray
 from hdfsd.base.errors import CorruptData, IllegalArgument
 from hdfsd.erasure.layout import BUILT_IN, Layout, layout_of
 from hdfsd.image import sections
-from hdfsd.image.columns.file_columns import DirectoryColumns, FileColumns, Places
+from hdfsd.image.columns.decode import Positions
+from hdfsd.image.columns.plain_inodes import PlainInodes, decode
 from hdfsd.image.inodes import DELETED_BLOCK_BYTES, blocks_of
 from hdfsd.image.sections import ImageReader, Records
 from hdfsd.image.string_table import read_strings
 from hdfsd.namespace.state.file_space import of_blocks, size_and_space
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, SYMLINK
+from hdfsd.namespace.state.inode import DIRECTORY, FILE, FREE, SYMLINK
 from hdfsd.namespace.state.pending_recovery import parse_machine, parse_machine_after
 from hdfsd.namespace.state.storage_policy import policy_of_xattrs
 from hdfsd.wire.integers import int64, saturated
 from hdfsd.wire.messages import fsimage as pb
 
 _RECORD_BYTES_MIN = 5
-_BLOCK_BYTES_END, _REPLICATION_END = 1 << 40, 1 << 16
-"""A file with a larger value is parsed by itself, because its space might overflow a column."""
+_FILE_BYTES_END = 1 << 44
+"""A longer file is parsed by itself, because its space might overflow a column."""
 Inode: TypeAlias = pb.INodeSection.INode
 Column: TypeAlias = NDArray[Any]
-_NUMBERS = (
-    *("id", "kind", "permission", "modified_ms", "accessed_ms", "has_acl", "is_open"),
-    *("length", "space", "blocks", "replication", "block_size", "storage_policy", "ec_policy"),
-    *("name_quota", "space_quota", "name_start", "name_end"),
-)
-"""The columns of a batch. A column that does not apply to an inode has 0. `permission` is packed as
-in the image, and `space` is what a quota counts for the file without its snapshots."""
 
 
 @dataclass(slots=True)
 class InodeBatch:
     columns: dict[str, NDArray[np.int64]]
-    positions: Places
+    """The columns by name, as `InodeBatches._columns` lists them. A column that does not apply to
+    an inode has 0. `permission` is packed as in the image, and `space` is what a quota counts for
+    the file without its snapshots."""
+    positions: Positions
     """Where each inode's record begins, for `Records.seek`."""
     data: bytes
     parsed: dict[int, Inode]
     """The messages of the inodes that could not be read as columns, by their index."""
 
-    def names(self, indexes: Places) -> list[bytes]:
+    def names(self, indexes: Positions) -> list[bytes]:
         starts, ends = (self.columns[key][indexes].tolist() for key in ("name_start", "name_end"))
         return [
             self.parsed[index].name if index in self.parsed else self.data[start:end]
@@ -107,7 +104,7 @@ class InodeBatches:
         if len(starts) < count:
             raise records.corrupt(f"only {done + len(starts)} of {self.count} inodes are there")
         with valid_values(records):
-            batch = self._batch(first, np.column_stack((starts, ends)))
+            batch = self._batch(first, np.asarray(starts), np.asarray(ends))
             for permission in np.unique(batch.columns["permission"].view(np.uint64)).tolist():
                 self.owners(permission)
         return batch
@@ -132,52 +129,61 @@ class InodeBatches:
                 return lengths[:-1], file.preferredBlockSize
         return lengths, 0
 
-    def _batch(self, first: int, spans: Places) -> InodeBatch:
-        data, places = self.records.data[first : int(spans[-1, 1])], spans - first
-        positions = np.concatenate(([first], spans[:-1, 1]))
-        columns = {key: np.zeros(len(spans), np.int64) for key in _NUMBERS}
+    def _batch(self, first: int, starts: Positions, ends: Positions) -> InodeBatch:
+        data, limit = self.records.data[first : int(ends[-1])], self.sizes.decoded_file_blocks
+        found = decode(data, starts - first, ends - first, blocks_max=limit, with_quotas=True)
+        columns, positions = self._columns(found), np.append(first, ends[:-1])
         batch = InodeBatch(columns, positions, data, {})
-        kinds = np.frombuffer(data, np.uint8).take(places[:, 0] + 1, mode="clip")
-        for kind, read in ((FILE, self._files), (DIRECTORY, _directories)):
-            if len(indexes := np.flatnonzero(kinds == kind)):
-                fits, values = read(data, places[indexes])
-                is_whole = len(indexes) == len(spans) and fits.all()
-                rows, chosen = (slice(None),) * 2 if is_whole else (indexes[fits], fits)
-                columns["kind"][rows] = kind
-                for key, column in values.items():
-                    columns[key][rows] = column[chosen]
-        for index in np.flatnonzero(columns["kind"] == 0).tolist():
+        others = np.flatnonzero(columns["kind"] == FREE)
+        for column in columns.values():
+            column[others] = 0
+        for index in others.tolist():
             self.records.pos = int(positions[index])
-            inode = batch.parsed[index] = self.records.parse(Inode, *spans[index].tolist())
+            inode = self.records.parse(Inode, int(starts[index]), int(ends[index]))
+            batch.parsed[index] = inode
             for key, value in self._values_of(inode).items():
                 columns[key][index] = int64(value)
         return batch
 
-    def _files(self, data: bytes, places: Places) -> tuple[Column, Mapping[str, Column]]:
-        files = FileColumns(data, places, 0, self.sizes)
-        files.fits &= files.replication < _REPLICATION_END
-        for rows, lengths in files.blocks:
-            files.fits[rows] &= lengths < _BLOCK_BYTES_END
-        policies = np.where(files.fits, files.ec_policy, 0)
-        replications = files.replication.astype(np.int64)
-        _, space = size_and_space(files.size.astype(np.int64), replications)
+    def _columns(self, found: PlainInodes) -> dict[str, NDArray[np.int64]]:
+        """Returns the columns of a batch. An inode that must still be parsed has the kind FREE."""
+        counts, lengths = found.block_totals()
+        found.kinds[lengths >= _FILE_BYTES_END] = FREE
+        # The storage policy of a directory is one of its xattrs.
+        found.kinds[(found.kinds == DIRECTORY) & found.has_xattrs()] = FREE
+        columns: dict[str, Column] = {
+            "id": found.ids,
+            "kind": found.kinds.astype(np.int64),
+            "permission": found.permissions,
+            "modified_ms": found.mtimes,
+            "accessed_ms": found.atimes,
+            "has_acl": found.has_acl().astype(np.int64),
+            "is_open": np.zeros_like(counts),
+            "length": lengths,
+            "space": self._spaces(found, lengths),
+            "blocks": counts,
+            "replication": found.replications,
+            "block_size": found.block_sizes,
+            "storage_policy": found.policies,
+            "ec_policy": found.ec_policies,
+            "name_quota": found.name_quotas,
+            "space_quota": found.space_quotas,
+            "name_start": found.name_starts,
+            "name_end": found.name_ends,
+        }
+        return {key: column.view(np.int64) for key, column in columns.items()}
+
+    def _spaces(self, found: PlainInodes, lengths: Column) -> Column:
+        """Returns the space of each decoded file, given the lengths of the files."""
+        policies = np.where(found.kinds == FILE, found.ec_policies, 0)
+        owners, replications = found.block_owners, found.replications.view(np.int64)
+        _, space = size_and_space(lengths, replications)
         for policy in np.unique(policies[policies > 0]).tolist():
-            layout, stored = self.layouts[policy], np.zeros_like(space)
-            for rows, lengths in files.blocks:
-                stored[rows] += layout.stored_bytes(lengths.astype(np.int64))
+            stored, at = np.zeros_like(space), np.flatnonzero(policies[owners] == policy)
+            np.add.at(stored, owners[at], self.layouts[policy].stored_bytes(found.blocks[at, 2]))
             _, striped = size_and_space(stored, replications, is_striped=True)
             space = np.where(policies == policy, striped, space)
-        return files.fits, {
-            **_shared_columns(files),
-            "accessed_ms": files.used,
-            "length": files.size,
-            "space": space,
-            "blocks": files.block_count,
-            "replication": files.replication,
-            "block_size": files.block_size,
-            "storage_policy": files.storage_policy,
-            "ec_policy": files.ec_policy,
-        }
+        return space
 
     def _values_of(self, inode: Inode) -> dict[str, int]:
         """Returns the values of an inode that was parsed by itself."""
@@ -215,23 +221,6 @@ class InodeBatches:
 def _lengths(file: pb.INodeSection.INodeFile) -> list[int]:
     lengths = [block.numBytes for block in file.blocks]
     return [file.preferredBlockSize if one == DELETED_BLOCK_BYTES else one for one in lengths]
-
-
-def _directories(data: bytes, places: Places) -> tuple[Column, Mapping[str, Column]]:
-    found = DirectoryColumns(data, places)
-    quotas = {"name_quota": found.name_quota, "space_quota": found.space_quota}
-    return found.fits, _shared_columns(found) | quotas
-
-
-def _shared_columns(found: FileColumns | DirectoryColumns) -> dict[str, Column]:
-    return {
-        "id": found.ids,
-        "permission": found.permission,
-        "modified_ms": found.changed,
-        "has_acl": found.has_acl,
-        "name_start": found.name_starts,
-        "name_end": found.name_ends,
-    }
 
 
 def _layouts(reader: ImageReader) -> dict[int, Layout]:

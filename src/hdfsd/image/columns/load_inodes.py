@@ -103,7 +103,7 @@ def columns_of(
 def _acls(
     data: bytes, found: PlainInodes, unpacker: InodeUnpacker
 ) -> list[tuple[tuple[AclEntry, ...], list[int]]]:
-    having = np.flatnonzero((found.kinds != FREE) & (found.acl_ends > found.acl_starts))
+    having = np.flatnonzero((found.kinds != FREE) & found.has_acl())
     starts, ends = found.acl_starts[having].tolist(), found.acl_ends[having].tolist()
     by_message = defaultdict(list)
     for index, start, end in zip(having.tolist(), starts, ends, strict=True):
@@ -114,8 +114,9 @@ def _acls(
 def _xattrs(
     data: bytes, found: PlainInodes, unpacker: InodeUnpacker
 ) -> tuple[dict[int, bytes], dict[int, tuple[XAttr, ...]]]:
-    """Returns the keys that are an inode's only xattr, and all other xattrs, by position."""
-    having = np.flatnonzero((found.kinds != FREE) & (found.xattr_ends > found.xattr_starts))
+    """Returns two mappings by the inode's index in the batch. The first has the encrypted key of
+    each file whose only xattr is that key. The second has the xattrs of all other inodes."""
+    having = np.flatnonzero((found.kinds != FREE) & found.has_xattrs())
     if not len(having):
         return {}, {}
     starts, ends = found.xattr_starts[having], found.xattr_ends[having]

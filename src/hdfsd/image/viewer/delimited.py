@@ -10,7 +10,7 @@ import re
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
-from itertools import islice
+from itertools import chain, islice
 
 import numpy as np
 
@@ -19,11 +19,12 @@ from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import ROOT_INODE_ID
 from hdfsd.editlog.ops import XATTR_SYSTEM, XAttr
 from hdfsd.image import sections
-from hdfsd.image.columns.file_columns import FileColumns
+from hdfsd.image.columns.plain_inodes import PlainInodes, decode
 from hdfsd.image.sections import ImageReader, Records
 from hdfsd.image.string_table import read_strings
 from hdfsd.image.viewer.inode_paths import InodePaths
 from hdfsd.namespace.checks.permission import mode_text
+from hdfsd.namespace.state.inode_columns import Flags
 from hdfsd.namespace.state.retained import BUILT_IN_EC_NAMES
 from hdfsd.namespace.state.storage_policy import policy_of_xattrs
 from hdfsd.wire.integers import int64
@@ -74,7 +75,7 @@ def csv(text: str, delimiter: str = "\t") -> str:
 class DelimitedText:
     """Formats the inodes of an image.
 
-    There are millions of them, most of them files, so those are read together (FileColumns), and
+    There are millions of them, most of them files, so those are read together (PlainInodes), and
     times, owners and paths of directories are formatted only once.
     """
 
@@ -141,14 +142,17 @@ class DelimitedText:
     def _batch(self, records: Records, spans: list[tuple[int, int]]) -> Iterator[str]:
         base = spans[0][0]
         data = records.data[base : spans[-1][1]]
-        files = FileColumns(data, spans, base, self._sizes)
+        bounds = np.fromiter(chain.from_iterable(spans), np.int64) - base
+        files = decode(data, bounds[::2], bounds[1::2], blocks_max=self._sizes.decoded_file_blocks)
+        is_usual = (files.kinds == _INODE.FILE) & (files.ec_policies == 0)
+        is_usual &= ~(files.has_acl() | files.has_xattrs())
         parsed = {
-            int(row): records.parse(_INODE, *spans[row]) for row in np.flatnonzero(~files.usual)
+            int(row): records.parse(_INODE, *spans[row]) for row in np.flatnonzero(~is_usual)
         }
         for row, inode in parsed.items():
             files.ids[row] = inode.id
         parents = self._paths.parents(files.ids)
-        values = self._files(files)
+        values = self._files(files, is_usual)
         # Hadoop removes one character from the start of a line, however long the delimiter is.
         begin, cut = self._delimiter[1:], 0 if self._delimiter else 1
         last, above = 0, None
@@ -174,21 +178,23 @@ class DelimitedText:
                 path = csv(path, delimiter)
             yield f"{begin}{path[cut:]}{value}"
 
-    def _files(self, files: FileColumns) -> Iterator[str]:
-        """Yields the part of each file's line that follows its path."""
+    def _files(self, files: PlainInodes, is_usual: Flags) -> Iterator[str]:
+        """Yields the part of each usual file's line that follows its path, and an empty text for
+        each other inode."""
+        counts, lengths = files.block_totals()
         d = self._delimiter
         minutes, owners = self._minutes, self._owners
         policies = self._columns.has_policies
         for usual, replication, changed, used, block_size, count, size, permission, policy in zip(
-            files.usual.tolist(),
-            files.replication.tolist(),
-            (files.changed // MINUTE_MS).tolist(),
-            (files.used // MINUTE_MS).tolist(),
-            files.block_size.tolist(),
-            files.block_count.tolist(),
-            files.size.tolist(),
-            files.permission.tolist(),
-            files.storage_policy.tolist(),
+            is_usual.tolist(),
+            files.replications.tolist(),
+            (files.mtimes // MINUTE_MS).tolist(),
+            (files.atimes // MINUTE_MS).tolist(),
+            files.block_sizes.tolist(),
+            counts.tolist(),
+            lengths.tolist(),
+            files.permissions.tolist(),
+            files.policies.tolist(),
             strict=True,
         ):
             if not usual:

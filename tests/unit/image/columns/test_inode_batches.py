@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from hdfsd.base.errors import CorruptData
-from hdfsd.image.columns import file_columns
+from hdfsd.image.columns import inode_tags
 from hdfsd.image.columns.inode_batches import InodeBatches
 from hdfsd.image.sections import ImageReader
 from tests.support.sizes import SetSizes
@@ -36,7 +36,7 @@ def test_like_the_parser(name: str, monkeypatch: pytest.MonkeyPatch, set_sizes: 
     assert parsed < len(rows)
     set_sizes(decoded_inodes=3)
     assert read(data) == (rows, parsed)
-    monkeypatch.setattr(file_columns, "_VARINT_BITS", 0)  # No id fits then.
+    monkeypatch.setattr(inode_tags, "ID", 0)  # No id fits then.
     assert read(data) == (rows, len(rows))
 
 

@@ -29,8 +29,8 @@ def test_tags_of_all_fields() -> None:
             "modificationTime": tags.DIRECTORY_MTIME,
             "permission": tags.DIRECTORY_PERMISSION,
             "acl": tags.DIRECTORY_ACL,
-            "nsQuota": tags.DIRECTORY_NO_QUOTAS[0],
-            "dsQuota": tags.DIRECTORY_NO_QUOTAS[11],
+            "nsQuota": tags.DIRECTORY_NAME_QUOTA,
+            "dsQuota": tags.DIRECTORY_SPACE_QUOTA,
         },
         hdfs.BlockProto: {
             "blockId": tags.BLOCK_ID,

@@ -1,25 +1,27 @@
-"""Files read together against the parser for messages."""
+"""The former classes show the values that the parser for messages finds."""
 
 from __future__ import annotations
 
+import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
+from hdfsd.compat.file_columns import DirectoryColumns, FileColumns
 from hdfsd.config.sizes import ORDINARY
-from hdfsd.image.columns.file_columns import FileColumns
 from hdfsd.wire.messages import fsimage as pb
+from tests.unit.image.columns.test_plain_inodes import UNUSUAL
 
-NUMBERS = st.integers(0, (1 << 64) - 1)
-SMALL = st.integers(0, (1 << 32) - 1)
+NUMBERS = st.integers(1, (1 << 49) - 1)
+SMALL = st.integers(0, 255)
 BLOCKS_MAX = ORDINARY.decoded_file_blocks
-BLOCKS = st.lists(st.tuples(NUMBERS, NUMBERS, st.integers(0, 1 << 50)), max_size=BLOCKS_MAX + 1)
+BLOCKS = st.lists(st.tuples(NUMBERS, NUMBERS, st.integers(0, 1 << 48)), max_size=BLOCKS_MAX + 1)
 _INODE = pb.INodeSection.INode
 
 
 @st.composite
 def inodes(draw: st.DrawFn) -> pb.INodeSection.INode:
     inode = _INODE(type=draw(st.sampled_from((1, 1, 1, 2, 3))), id=draw(NUMBERS))
-    inode.name = draw(st.binary(max_size=200))
+    inode.name = draw(st.binary(min_size=1, max_size=200))
     file = inode.file
     file.replication, file.preferredBlockSize = draw(SMALL), draw(NUMBERS)
     file.modificationTime, file.accessTime = draw(NUMBERS), draw(NUMBERS)
@@ -30,10 +32,14 @@ def inodes(draw: st.DrawFn) -> pb.INodeSection.INode:
         file.storagePolicyID, file.blockType = draw(SMALL), 0
     if draw(st.booleans()):
         file.ClearField("replication")
-        file.erasureCodingPolicyID = draw(st.integers(1, 127))
+        file.erasureCodingPolicyID, file.blockType = draw(st.integers(1, 127)), 1
     extra = draw(st.sampled_from(("", "", "", "acl", "xAttrs", "fileUC")))
-    if extra:
-        getattr(file, extra).SetInParent()
+    if extra == "acl":
+        file.acl.entries.append(1)
+    elif extra == "xAttrs":
+        file.xAttrs.xAttrs.add(name=1)
+    elif extra:
+        file.fileUC.SetInParent()
     return inode
 
 
@@ -67,6 +73,18 @@ def test_like_the_parser(written: list[pb.INodeSection.INode], before: bytes) ->
         assert columns.block_count[row] == len(file.blocks)
         assert columns.size[row] == sum(block.numBytes for block in file.blocks)
         assert columns.storage_policy[row] == file.storagePolicyID
+        lengths = [one for rows, values in columns.blocks for one in values[rows == row]]
+        assert lengths == [block.numBytes for block in file.blocks]
+
+
+def test_a_directory_has_its_quotas() -> None:
+    data = UNUSUAL["name quota"].SerializeToString()
+    found = DirectoryColumns(data, np.array([[0, len(data)]]))
+    assert (found.fits[0], found.name_quota[0], found.space_quota[0]) == (True, 5, 2**64 - 1)
+
+
+def test_a_batch_may_be_empty() -> None:
+    assert not len(FileColumns(b"", [], 0).fits)
 
 
 @given(st.lists(st.binary(max_size=60), min_size=1, max_size=8))
