@@ -6,6 +6,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
+from hdfsd.base.twins import restated_in
 from hdfsd.editlog.ops import XATTR_RAW, AclEntry, XAttr
 from hdfsd.image.packing import StringNumbers, StringTable
 from hdfsd.image.repairs import Repairs
@@ -32,6 +33,7 @@ class InodePacker:
         self._strings = strings
         self._permissions: dict[int, int] = {}
 
+    @restated_in("image.columns.save_inodes.ColumnSaver.inodes")
     def inode(self, row: FileRow | DirectoryRow | SymlinkRow) -> pb.INodeSection.INode:
         inode = pb.INodeSection.INode(id=row.inode_id, name=row.name)
         if isinstance(row, FileRow):
@@ -45,6 +47,7 @@ class InodePacker:
             self._symlink(inode.symlink, row)
         return inode
 
+    @restated_in("image.columns.save_inodes.ColumnSaver._file")
     def file(
         self, file: pb.INodeSection.INodeFile, row: FileRow, *, with_blocks: bool = True
     ) -> None:
@@ -68,6 +71,7 @@ class InodePacker:
         if row.xattrs:
             file.xAttrs.CopyFrom(self._strings.xattrs(row.xattrs))
 
+    @restated_in("image.columns.save_inodes.ColumnSaver._directory")
     def directory(self, directory: pb.INodeSection.INodeDirectory, row: DirectoryRow) -> None:
         directory.modificationTime = row.mtime_ms & UINT64_MAX
         directory.nsQuota = row.namespace_quota & UINT64_MAX
@@ -124,6 +128,7 @@ class InodeUnpacker:
         self._permissions: dict[int, int] = {}
         self._layouts: dict[FileLayout, int] = {}
 
+    @restated_in("image.columns.plain_inodes._read_files")
     def file(self, inode_id: int, name: bytes, file: pb.INodeSection.INodeFile) -> FileRow:
         acl = self._strings.acl(file.acl) if file.HasField("acl") else ()
         xattrs = self._strings.xattrs(file.xAttrs) if file.HasField("xAttrs") else ()
@@ -138,7 +143,9 @@ class InodeUnpacker:
             if not has_valid_texts(file.fileUC):
                 raise ValueError(f"the writer of inode {inode_id} is not UTF-8")
             writer = (file.fileUC.clientName, file.fileUC.clientMachine)
-        layout = FileLayout(file.replication, file.preferredBlockSize, file.storagePolicyID, policy_id)
+        layout = FileLayout(
+            file.replication, file.preferredBlockSize, file.storagePolicyID, policy_id
+        )
         return FileRow(
             InodeId(inode_id),
             name,
@@ -152,6 +159,7 @@ class InodeUnpacker:
             writer,
         )
 
+    @restated_in("image.columns.plain_inodes._read_directories")
     def directory(
         self, inode_id: int, name: bytes, directory: pb.INodeSection.INodeDirectory
     ) -> DirectoryRow:
@@ -226,6 +234,7 @@ class InodeUnpacker:
         return index
 
 
+@restated_in("image.columns.save_inodes.ColumnSaver._blocks")
 def add_blocks(
     message: pb.INodeSection.INodeFile | pb.SnapshotDiffSection.FileDiff, blocks: Iterable[Block]
 ) -> None:
@@ -244,6 +253,7 @@ def without_marks(blocks: tuple[Block, ...], block_size: int) -> tuple[Block, ..
     )
 
 
+@restated_in("image.columns.plain_inodes._read_blocks")
 def repaired_blocks(
     inode_id: int, blocks: tuple[Block, ...], block_size: int, repairs: Repairs
 ) -> tuple[Block, ...]:
@@ -260,6 +270,7 @@ def repaired_blocks(
     return blocks
 
 
+@restated_in("image.columns.plain_inodes._read_blocks")
 def blocks_of(blocks: Iterable[hdfs.BlockProto]) -> tuple[Block, ...]:
     return tuple(
         [Block(BlockId(int64(b.blockId)), b.numBytes, GenStamp(b.genStamp)) for b in blocks]

@@ -11,6 +11,7 @@ from typing import Any, Literal, TypeVar, cast
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import ROOT_INODE_ID, BlockId, GenStamp, InodeId, TxId
+from hdfsd.base.twins import restated_in
 from hdfsd.editlog.ops import (
     CacheDirective,
     CachePool,
@@ -285,6 +286,7 @@ class _InodeLoader:
                 return
             self._next()
 
+    @restated_in("image.columns.load_inodes._restore_columns")
     def _next(self) -> None:
         records = self._records
         inode = records.take(pb.INodeSection.INode)
@@ -304,6 +306,7 @@ class _InodeLoader:
         except CorruptData as error:
             raise records.corrupt(error.cause) from error
 
+    @restated_in("image.columns.load_inodes._restore_columns")
     def _file(self, inode: pb.INodeSection.INode) -> None:
         file = inode.file
         row = self.unpacker.file(inode.id, inode.name, file)
@@ -312,6 +315,7 @@ class _InodeLoader:
             row = row._replace(blocks=blocks)
         inode_records.restore_file(self._namespace, row)
 
+    @restated_in("image.columns.load_inodes._restore_columns")
     def _directory(self, inode: pb.INodeSection.INode) -> None:
         row = self.unpacker.directory(inode.id, inode.name, inode.directory)
         if inode.id == ROOT_INODE_ID and not self._has_root:

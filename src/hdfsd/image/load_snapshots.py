@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from hdfsd.base.errors import CorruptData
+from hdfsd.base.twins import restated_in
 from hdfsd.image import sections
 from hdfsd.image.inodes import InodeUnpacker, blocks_of
 from hdfsd.image.repairs import Repairs
@@ -134,6 +135,7 @@ class SnapshotLoader:
             if entry.refChildren:
                 self.moved_children(records, entry)
 
+    @restated_in("image.columns.load_tree.TreeLoader.children")
     def children(self, records: Records, entry: pb.INodeDirectorySection.DirEntry) -> None:
         """Loads the children in an entry of INODE_DIR that are no references."""
         try:
@@ -194,11 +196,13 @@ class SnapshotLoader:
             self._add_file(records, files.inode_ids[index], files.counts[index])
         records.seek(end)
 
+    @restated_in("image.columns.load_tree.TreeLoader.file_states")
     def _add_file(self, records: Records, inode_id: int, count: int) -> None:
         diffs = [self._file(records, inode_id) for _ in range(count)]
         with _described(records):
             self._restorer.add_file(inode_id, diffs)
 
+    @restated_in("image.columns.plain_inodes.decode_file_diffs")
     def _file(self, records: Records, inode_id: int) -> FileDiff:
         message = records.take(pb.SnapshotDiffSection.FileDiff)
         record = None

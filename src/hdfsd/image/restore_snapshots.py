@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar, cast
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import Block, InodeId
+from hdfsd.base.twins import restated_in
 from hdfsd.image.inodes import repaired_blocks
 from hdfsd.image.places import ChildChanges, Place, Places, effective_ids
 from hdfsd.image.repairs import Repairs, corrupt
@@ -138,6 +139,7 @@ class SnapshotRestorer:
                 self._repairs.tolerate(problem, "both are followed")
             seen.add(key)
 
+    @restated_in("image.columns.load_tree.TreeLoader.children")
     def add_children(self, inode_id: int, children: Sequence[int]) -> None:
         """Adds children to a directory, by their inode ids."""
         ns = self._namespace
@@ -185,6 +187,7 @@ class SnapshotRestorer:
         if row in self._rows.states or row in self._rows.batched:
             raise corrupt(f"the diffs of inode {self._namespace.ids[row]} are listed twice")
 
+    @restated_in("image.columns.load_tree.TreeLoader.file_states")
     def add_file(self, inode_id: int, diffs: Sequence[FileDiff]) -> None:
         ns = self._namespace
         row = self._row(inode_id)
@@ -241,6 +244,7 @@ class SnapshotRestorer:
             ns.snapshots.copied_quotas[copy] = quotas
         return copy
 
+    @restated_in("image.columns.load_tree.TreeLoader.file_states")
     def _ordered(self, row: int, diffs: Sequence[_D]) -> Sequence[_D]:
         """Returns the diffs of an inode, which an image lists from the newest snapshot to the
         oldest. Hadoop sometimes writes snapshot ids that do not descend. The order is then kept,

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from hdfsd.base.paths import RESERVED_INODES
+from hdfsd.base.twins import restated_in
 from hdfsd.editlog.ops import CacheDirective, CachePool
 from hdfsd.image import saved_snapshots, sections
 from hdfsd.image.inodes import InodePacker
@@ -87,6 +88,7 @@ def _erasure_coding(namespace: Namespace) -> Iterator[bytes]:
 # -- the tree --------------------------------------------------------------------------------
 
 
+@restated_in("image.columns.save_inodes.ColumnSaver.inodes")
 def _inodes(
     namespace: Namespace, packer: InodePacker, columns: ColumnSaver | None
 ) -> Iterator[bytes]:

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from hdfsd.base.ids import Block
+from hdfsd.base.twins import restated_in
 from hdfsd.image import saved_snapshots
 from hdfsd.image.inodes import InodePacker, add_blocks
 from hdfsd.image.sections import delimited
@@ -50,6 +51,7 @@ class SnapshotSaver:
             return self.directories(self._rows(DIRECTORY))
         return self._columns.children(lambda row: b"".join(self.directories((row,))))
 
+    @restated_in("image.columns.save_inodes.ColumnSaver.children")
     def directories(self, rows: Iterable[int]) -> Iterator[bytes]:
         """Yields the records of these directories in INODE_DIR."""
         ns = self._namespace
@@ -63,6 +65,7 @@ class SnapshotSaver:
                     )
                 )
 
+    @restated_in("image.columns.save_inodes.ColumnSaver.children")
     def _refer(self, rows: Sequence[int]) -> tuple[list[int], list[int]]:
         """Returns the inode ids of the rows that were never renamed, and the reference numbers of
         the others."""
@@ -169,6 +172,7 @@ class SnapshotSaver:
                 yield delimited(pb.SnapshotDiffSection.CreatedListEntry(name=ns.names[child]))
             newer = older
 
+    @restated_in("image.columns.save_inodes.ColumnSaver.file_diffs")
     def _file_diffs(self, row: int) -> Iterator[bytes]:
         ns = self._namespace
         versions = saved_snapshots.all_versions(ns, row)

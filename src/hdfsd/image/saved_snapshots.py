@@ -12,12 +12,14 @@ from heapq import merge
 from operator import itemgetter
 
 from hdfsd.base.ids import Block
+from hdfsd.base.twins import restated_in
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
 from hdfsd.namespace.state.inode import NO_ROW
 from hdfsd.namespace.state.snapshot import CURRENT, NO_SNAPSHOT
 from hdfsd.namespace.state.tree import Namespace
 
 
+@restated_in("image.columns.save_inodes._saved_rows")
 def all_rows(ns: Namespace) -> Iterator[int]:
     """Returns the newest row of each inode, by ascending id, including inodes that only snapshots
     contain."""
@@ -28,6 +30,7 @@ def all_rows(ns: Namespace) -> Iterator[int]:
     return merge(ns.rows_by_id(), deleted_rows, key=ns.ids.__getitem__)
 
 
+@restated_in("image.columns.save_inodes.ColumnSaver.inodes")
 def last_state(ns: Namespace, row: int) -> int:
     """Returns the row with the last state of an inode. `row` is the inode's newest row."""
     if ns.is_current(row):
@@ -38,6 +41,7 @@ def last_state(ns: Namespace, row: int) -> int:
     return max((versions[one][-1] for one in ns.snapshots.earlier_rows(row)), key=itemgetter(0))[1]
 
 
+@restated_in("image.columns.save_inodes.ColumnSaver.children")
 def last_children(ns: Namespace, row: int) -> Sequence[int]:
     """Returns the children in a directory's last state, without those that were renamed out of a
     deleted directory, because they were not deleted with it."""
@@ -47,6 +51,7 @@ def last_children(ns: Namespace, row: int) -> Sequence[int]:
     return rows
 
 
+@restated_in("image.columns.save_inodes.ColumnSaver.file_diffs")
 def all_versions(ns: Namespace, row: int) -> list[tuple[int, int, int]]:
     """Returns (snapshot id, snapshot copy, row that has the version) of an inode, oldest first,
     from all its places. The list is empty when the last state already contains everything."""
@@ -66,6 +71,7 @@ def all_versions(ns: Namespace, row: int) -> list[tuple[int, int, int]]:
     return versions
 
 
+@restated_in("image.columns.save_inodes.ColumnSaver._blocks")
 def last_blocks(ns: Namespace, row: int) -> tuple[Block, ...]:
     """Returns the blocks of a file's last state, as DataNodes have them."""
     blocks = ns.blocks.of(last_state(ns, row))
@@ -84,6 +90,7 @@ def difference(older: Sequence[int], newer: Sequence[int]) -> tuple[list[int], l
     return [row for row in newer if row not in before], [row for row in older if row not in after]
 
 
+@restated_in("image.columns.load_tree._cut")
 def cut(blocks: Sequence[Block], size: int) -> tuple[Block, ...]:
     """Returns the blocks that hold the first `size` bytes, with the last one shortened to end
     there."""

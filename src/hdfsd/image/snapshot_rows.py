@@ -16,6 +16,7 @@ from pyroaring import BitMap
 
 from hdfsd.base.containers.name_column import copy_names
 from hdfsd.base.ids import Block
+from hdfsd.base.twins import restated_in
 from hdfsd.image.places import Place, Places
 from hdfsd.image.repairs import Repairs
 from hdfsd.image.visibility import Visibility
@@ -75,6 +76,7 @@ class SnapshotRows:
                 if place.row != NO_ROW:
                     self._attach(place)
 
+    @restated_in("image.columns.load_tree.FileStates.adopt")
     def _members(self, row: int) -> list[_Member]:
         """Gives a row to each place of an inode that is shown, and returns them, oldest first. The
         inode's own row is the last."""
@@ -104,6 +106,7 @@ class SnapshotRows:
                 self._renamed[row] = members
         return members
 
+    @restated_in("image.columns.load_tree.FileStates.adopt")
     def _add_versions(self, row: int, members: Sequence[_Member]) -> None:
         ns, shown = self._namespace, self._shown
         states = self.states.pop(row, ())

@@ -83,10 +83,16 @@ def _load(image: bytes, sizes: Sizes, is_strict: bool) -> dict[str, object]:
 def check_loads(sample: Sample, dice: SimDice) -> None:
     for image in _damaged(sample, dice, 5):
         is_strict = dice.chance(0.25)
-        expected = _outcome(_load, image, SINGLE_RECORDS, is_strict)
-        _check_equal(_outcome(_load, image, batch_sizes(dice), is_strict), expected)
+        expected = check_load(image, batch_sizes(dice), is_strict=is_strict)
         if isinstance(expected, dict):
             check_usage(loaded(expected["the image"], SINGLE_RECORDS))
+
+
+def check_load(image: bytes, sizes: Sizes, *, is_strict: bool) -> dict[str, object] | Refusal:
+    """Checks that these sizes give the same outcome as single records, and returns that outcome."""
+    expected = _outcome(_load, image, SINGLE_RECORDS, is_strict)
+    _check_equal(_outcome(_load, image, sizes, is_strict), expected)
+    return expected
 
 
 def check_tools(sample: Sample, dice: SimDice) -> None:

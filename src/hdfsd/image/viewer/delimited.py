@@ -146,9 +146,7 @@ class DelimitedText:
         files = decode(data, bounds[::2], bounds[1::2], blocks_max=self._sizes.decoded_file_blocks)
         is_usual = (files.kinds == _INODE.FILE) & (files.ec_policies == 0)
         is_usual &= ~(files.has_acl() | files.has_xattrs())
-        parsed = {
-            int(row): records.parse(_INODE, *spans[row]) for row in np.flatnonzero(~is_usual)
-        }
+        parsed = {int(row): records.parse(_INODE, *spans[row]) for row in np.flatnonzero(~is_usual)}
         for row, inode in parsed.items():
             files.ids[row] = inode.id
         parents = self._paths.parents(files.ids)

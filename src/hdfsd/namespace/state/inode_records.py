@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import ROOT_INODE_ID, Block, InodeId
+from hdfsd.base.twins import restated_in
 from hdfsd.namespace.state import attributes
 from hdfsd.namespace.state.attributes import set_quotas, set_xattrs
 from hdfsd.namespace.state.children import are_sorted
@@ -45,6 +46,7 @@ def all_records(ns: Namespace) -> Iterator[FileRow | DirectoryRow | SymlinkRow]:
         yield record_of(ns, row)
 
 
+@restated_in("image.columns.save_inodes.ColumnSaver.inodes")
 def record_of(ns: Namespace, row: int) -> FileRow | DirectoryRow | SymlinkRow:
     """Returns all attributes of a current row or a snapshot copy."""
     kind = ns.kinds[row]
@@ -62,6 +64,7 @@ def record_of(ns: Namespace, row: int) -> FileRow | DirectoryRow | SymlinkRow:
     )
 
 
+@restated_in("image.columns.save_inodes.ColumnSaver._file")
 def file_record(ns: Namespace, row: int) -> FileRow:
     record = ns.open_files.get(row)
     return FileRow(
@@ -85,6 +88,7 @@ def _writer(record: OpenRecord, last: Block | None) -> tuple[str, str]:
     return record.client_name, machine_in_image(machine, record.recovery)
 
 
+@restated_in("image.columns.save_inodes.ColumnSaver._directory")
 def directory_record(ns: Namespace, row: int) -> DirectoryRow:
     names, space, types = attributes.quotas_of(ns, row)
     return DirectoryRow(
@@ -111,6 +115,7 @@ def restore_root(ns: Namespace, record: DirectoryRow) -> None:
     set_quotas(ns, ROOT, quotas_of(record))
 
 
+@restated_in("image.columns.load_inodes._restore_columns")
 def restore_file(ns: Namespace, record: FileRow) -> None:
     row = _new_row(ns, record.inode_id, record.name, FILE, record.permission)
     fill(ns, row, record)
@@ -122,6 +127,7 @@ def restore_file(ns: Namespace, record: FileRow) -> None:
             ns.set_recovery(row, recovery)
 
 
+@restated_in("image.columns.load_inodes._restore_columns")
 def restore_directory(ns: Namespace, record: DirectoryRow) -> None:
     row = _new_row(ns, record.inode_id, record.name, DIRECTORY, record.permission)
     fill(ns, row, record)
@@ -135,6 +141,7 @@ def restore_symlink(ns: Namespace, record: SymlinkRow) -> None:
     ns.symlinks[row] = record.target
 
 
+@restated_in("image.columns.load_inodes.columns_of")
 def fill(ns: Namespace, row: int, record: FileRow | DirectoryRow) -> None:
     """Copies the attributes from a record, except quotas, to a current row or a snapshot copy."""
     ns.perms[row] = record.permission
@@ -158,6 +165,7 @@ def quotas_of(record: DirectoryRow) -> Quotas:
     return Quotas(record.namespace_quota, record.space_quota, tuple(types))
 
 
+@restated_in("image.columns.load_inodes._restore_columns")
 def _new_row(ns: Namespace, inode_id: int, name: bytes, kind: int, permission: int) -> int:
     if ns.row_of(inode_id) >= 0:
         raise CorruptData("image", None, f"inode {inode_id} occurs twice")
@@ -168,6 +176,7 @@ def _new_row(ns: Namespace, inode_id: int, name: bytes, kind: int, permission: i
     return row
 
 
+@restated_in("image.columns.load_tree.TreeLoader.children")
 def restore_children(ns: Namespace, parent: InodeId, children: Sequence[InodeId]) -> None:
     """Sets the children of a directory, which must be in name order. Raises CorruptData for unknown
     ids, a parent that is not a directory, or a wrong order, and changes nothing then."""
