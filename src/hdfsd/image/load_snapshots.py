@@ -78,7 +78,8 @@ class SnapshotLoader:
         self._restorer = SnapshotRestorer(namespace, repairs)
 
     def references(self, *, as_columns: bool = False) -> None:
-        """Loads the section INODE_REFERENCE. `as_columns` applies to the later sections."""
+        """Loads the section INODE_REFERENCE. With `as_columns`, the lists of children and the
+        diffs of files will be loaded in batches."""
         records = self._reader.records(sections.INODE_REFERENCE)
         found = []
         while records:

@@ -71,8 +71,11 @@ _D = TypeVar("_D", FileDiff, DirectoryDiff)
 
 
 def _before_gap(blocks: tuple[Block, ...], size: int, block_size: int) -> tuple[Block, ...]:
-    """Returns the blocks of a diff whose offsets are certain. If they have fewer bytes than the
-    diff says, Hadoop has truncated one in place, and can't open the file in this snapshot."""
+    """Returns a diff's blocks up to the first one that Hadoop may have truncated in place.
+
+    If a diff of 300 bytes has blocks of 100, 40 and 100, the third block would be read at a wrong
+    offset, so only two are returned. Hadoop can't open the file in such a snapshot.
+    """
     if sum(block.num_bytes for block in blocks) < size:
         for count, block in enumerate(blocks, 1):
             if block.num_bytes < block_size:

@@ -54,7 +54,8 @@ def last_children(ns: Namespace, row: int) -> Sequence[int]:
 @restated_in("image.columns.save_inodes.ColumnSaver.file_diffs")
 def all_versions(ns: Namespace, row: int) -> list[tuple[int, int, int]]:
     """Returns (snapshot id, snapshot copy, row that has the version) of an inode, oldest first,
-    from all its places. The list is empty when the last state already contains everything."""
+    from all its places. The list is empty for a deleted inode whose only version equals its last
+    state, because the image needs no diff then."""
     versions = [
         (snapshot_id, copy, member)
         for member in reversed(ns.snapshots.earlier_rows(row))

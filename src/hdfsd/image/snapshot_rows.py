@@ -43,11 +43,11 @@ class SnapshotRows:
         state at that time. The rows of directories get their children later."""
         self.batches: list[FileStates] = []
         self.batched = BitMap()
-        """The files of a large image whose states are in `batches` instead."""
+        """The rows of the files whose diffs are in `batches`, and not in `states`."""
         self.older_blocks: dict[int, tuple[Block, ...]] = {}
         """The blocks that only the diffs of each file have, as DataNodes have them."""
         self._renamed: dict[int, list[_Member]] = {}
-        """The rows of each directory that has several, oldest first."""
+        """The rows of each renamed directory, one for each of its places, oldest first."""
         self._holders: dict[tuple[int, int], int] = {}
 
     def build(self) -> None:
@@ -78,8 +78,9 @@ class SnapshotRows:
 
     @restated_in("image.columns.load_tree.FileStates.adopt")
     def _members(self, row: int) -> list[_Member]:
-        """Gives a row to each place of an inode that is shown, and returns them, oldest first. The
-        inode's own row is the last."""
+        """Gives a row to each place at which a snapshot or the present tree shows an inode, and
+        returns these rows, oldest first. If /a was renamed to /b after a snapshot, /a gets a new
+        row, and /b keeps the inode's own."""
         ns, shown, is_absent = self._namespace, self._shown, row in self._places.absent
         if not is_absent and row not in self._places.former:
             return [(row, shown.of_present(row))]
@@ -141,8 +142,9 @@ class SnapshotRows:
             snapshot_copies.free(ns, copy)
 
     def _count_blocks(self, row: int) -> None:
-        """Counts the blocks that a file keeps, and records those that are longer or newer than
-        their copies in snapshots, unless the present file has them."""
+        """Corrects the total of blocks for a deleted or truncated file, whose former blocks count
+        only if a snapshot has them. If a snapshot has 50 bytes of such a block, which later grew to
+        70, the block is also recorded in `grown_blocks` as the DataNodes have it."""
         ns, snapshots = self._namespace, self._namespace.snapshots
         last, is_absent = ns.blocks.of(row), row in self._places.absent
         others = (*self.older_blocks.pop(row, ()), *(last if is_absent else ()))

@@ -32,8 +32,11 @@ from hdfsd.wire.messages import DecodeError
 
 
 class FileStates(NamedTuple):
-    """The states of many files, each file's oldest first. As tuples, they would leave 200 bytes
-    each in Python's allocator after the load."""
+    """The states that snapshots keep of many files.
+
+    The file `rows[i]` has the next `counts[i]` entries of `snapshot_ids` and `copies`, oldest
+    first. As tuples, the states would leave 200 bytes each in Python's allocator after the load.
+    """
 
     rows: Integers
     counts: Integers
@@ -64,7 +67,8 @@ class FileStates(NamedTuple):
 
 
 class TreeLoader:
-    """Works on a namespace that has all inodes of the image, and no snapshot copies at first."""
+    """A loader for the sections INODE_DIR and SNAPSHOT_DIFF. Create it when the namespace has all
+    inodes of the image, and before the first snapshot copy is made."""
 
     def __init__(self, ns: Namespace, unpacker: InodeUnpacker, referred: Iterable[int]) -> None:
         """`referred` has the ids of the inodes that were renamed."""
@@ -158,7 +162,8 @@ class TreeLoader:
 
 
 def _cut(counts: Integers, blocks: Integers, sizes: Integers) -> tuple[Integers, Integers]:
-    """Works like `saved_snapshots.cut` for many files."""
+    """Shortens the blocks of each file to its size: lengths of [100, 100, 50] and a size of 130
+    give [100, 30]. The counts and blocks are taken and returned in the form of `blocks_of`."""
     lengths = blocks[:, 2]
     totals = sums(lengths, counts)
     left = np.repeat(np.cumsum(totals) - totals + sizes, counts) - (np.cumsum(lengths) - lengths)
