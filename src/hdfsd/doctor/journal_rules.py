@@ -186,8 +186,8 @@ def journal_segment_damaged(cluster: Cluster) -> Iterator[Finding]:
                 name,
                 f"it has {count} damaged segment{'s' * (count > 1)}: {damage[-1]['Cause']}",
                 "check its disk. It fetches a good copy as soon as another JournalNode offers one;"
-                " if none has one, run `hdfsd dfsadmin -saveNamespace` in safe mode before a"
-                " NameNode restarts",
+                " if none has one, run `hdfsd dfsadmin -saveNamespace` before a NameNode"
+                " restarts (with Hadoop, in safe mode)",
             )
 
 

@@ -279,8 +279,7 @@ RECIPES = (
     Recipe(page="operators/upgrades", prints="Rolling upgrade is finalized"),
     Recipe(
         page="operators/usage",
-        given="hdfsd dfs -mkdir /data; hdfsd dfsadmin -safemode enter"
-        "; hdfsd dfsadmin -saveNamespace; hdfsd dfsadmin -safemode leave",
+        given="hdfsd dfs -mkdir /data; hdfsd dfsadmin -saveNamespace",
         then="head -c 4 inodes.parquet",
         prints="^/data has 0 files(?s:.*)^The change is 0 files(?s:.*)^PAR1$",
     ),

@@ -21,8 +21,8 @@ _ACCESS_TIMES = {
     "not_seen": "No file was read after its last change. Access times may be disabled"
     " (dfs.namenode.accesstime.precision).",
 }
-_NEW_CHECKPOINT = """Wait for the next checkpoint, or save one now, which stops writes meanwhile:
-  hdfsd dfsadmin -safemode enter; hdfsd dfsadmin -saveNamespace; hdfsd dfsadmin -safemode leave"""
+_NEW_CHECKPOINT = """Wait for the next checkpoint, or save one now (with Hadoop, in safe mode):
+  hdfsd dfsadmin -saveNamespace"""
 
 
 def _size(key: str) -> Callable[[Row], str]:
