@@ -127,6 +127,10 @@ def unfinished_truncations(self: BlockStatus) -> list[InodeId]:
     ]
 
 
+def are_alike(values: array[int]) -> bool:
+    return values[1:] == values[:-1]
+
+
 def picker_of(rows: Sequence[int]) -> Callable[[Sequence[int]], Sequence[int]]:
     return lambda column: [column[row] for row in rows]
 

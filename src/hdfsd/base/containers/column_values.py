@@ -15,10 +15,6 @@ def values_at(column: array[int], rows: array[int], numpy_from: int = 0) -> arra
     return array(column.typecode, np.asarray(column).take(np.asarray(rows)).tobytes())
 
 
-def are_alike(values: array[int]) -> bool:
-    return values[1:] == values[:-1]
-
-
 def divided(
     column: array[int], rows: array[int], value: int, numpy_from: int = 0
 ) -> tuple[array[int], array[int]]:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 
 from hdfsd.base.errors import IOFault
 from hdfsd.base.ids import Block, BlockId
@@ -51,6 +52,17 @@ class BlockWrites:
         """Works like `set_expected` with the ids that a client has sent, and reserves space."""
         self.set_expected(block_id, self._datanodes.select_with_gaps(node_uuids, storage_ids))
         reserve_space(self.reserved(block_id))
+
+    @contextmanager
+    def replacing_pipeline(
+        self, block_id: BlockId, node_uuids: Sequence[str], storage_ids: Sequence[str]
+    ) -> Iterator[None]:
+        """Moves a block's reserved space to a new pipeline, unless the enclosed edit raises. The
+        old reservations are looked up first, because the edit's new stamp outdates the replicas."""
+        old_pipeline = self.reserved(block_id)
+        yield
+        release_space(old_pipeline)
+        self.set_pipeline(block_id, node_uuids, storage_ids)
 
     def reserved(self, block_id: BlockId) -> list[Storage]:
         """Returns the storages of an open block's pipeline that have not finalized it. Space for

@@ -21,7 +21,7 @@ from hdfsd.image.usage.inode_table import AGE_DAYS, InodeTable, Progress
 from hdfsd.image.usage.snapshot_diffs import SnapshotDiffs
 from hdfsd.namespace.state.inode import DIRECTORY, FILE
 from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_COUNT, STRIPING_POLICY_IDS
-from hdfsd.namespace.state.usage_by_type import charged_types
+from hdfsd.namespace.state.usage_by_type import add_by_type
 from hdfsd.wire.integers import INT64_MAX
 from hdfsd.wire.messages import fsimage as pb
 
@@ -215,12 +215,11 @@ class Usage:
             policies = np.where(table.policies[rows], table.policies[rows], inherited[places])
             replications = table.replications[rows]
             policies[(replications == 0) & ~np.isin(policies, list(STRIPING_POLICY_IDS))] = 0
-            for policy in np.unique(policies).tolist():
-                if (types := charged_types(policy)) is not None:
-                    chosen = policies == policy
-                    first = spaces[chosen] // np.maximum(replications[chosen], 1)
-                    for kind, values in zip(types, (first, spaces[chosen] - first), strict=True):
-                        own[kind] = own[kind] + sums_by(places[chosen], values, size)
+            for policy in filter(None, np.unique(policies).tolist()):
+                chosen = policies == policy
+                first = spaces[chosen] // np.maximum(replications[chosen], 1)
+                sums = (sums_by(places[chosen], one, size) for one in (first, spaces[chosen]))
+                add_by_type(own, policy, *sums)
         return [_narrowed(self.tree.sums(values)) for values in own]
 
 

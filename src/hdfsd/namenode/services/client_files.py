@@ -16,7 +16,6 @@ from typing import TypeVar, cast
 
 from hdfsd.base.errors import IOFault, NotReplicatedYet, RetriableError, UnregisteredNode
 from hdfsd.base.ids import Block, InodeId
-from hdfsd.blocks.datanodes import release_space
 from hdfsd.blocks.manager_parts.second_replica import DataNodeAwaited
 from hdfsd.editlog import ops
 from hdfsd.editlog.limits import check_block_length
@@ -447,10 +446,8 @@ class ClientFiles:
         uuids = [node.datanodeUuid for node in request.newNodes]
         file = mutate.check_pipeline(context.state.namespace, request.clientName, owner, old)
         blocks.targets.second_replica.check_pipeline(file.path, file.replication, uuids)
-        old_pipeline = blocks.writes.reserved(old.block_id)
-        context.change(call, mutate.update_pipeline, request.clientName, owner, old, new)
-        release_space(old_pipeline)
-        blocks.writes.set_pipeline(new.block_id, uuids, list(request.storageIDs))
+        with blocks.writes.replacing_pipeline(old.block_id, uuids, list(request.storageIDs)):
+            context.change(call, mutate.update_pipeline, request.clientName, owner, old, new)
         return client_namenode.UpdatePipelineResponseProto()
 
     # --- leases ---

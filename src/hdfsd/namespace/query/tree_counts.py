@@ -7,26 +7,28 @@ from __future__ import annotations
 
 from array import array
 from collections import defaultdict
-from collections.abc import Generator, Iterator, Sequence, Sized
+from collections.abc import Generator, Iterator, Sequence
 from functools import cache
-from itertools import compress, islice
+from itertools import islice
 
-from pyroaring import BitMap, BitMap64
+from pyroaring import BitMap64
 
-from hdfsd.base.containers.column_values import are_alike, divided, values_at
+from hdfsd.base.containers.column_values import divided
 from hdfsd.base.errors import FileNotFound
+from hdfsd.base.twins import restated_in
 from hdfsd.config.sizes import OFF
 from hdfsd.namespace.checks import permission
 from hdfsd.namespace.checks.permission import EXECUTE, READ, Principal
 from hdfsd.namespace.checks.resolve import Resolved
 from hdfsd.namespace.state import attributes, usage
 from hdfsd.namespace.state.containing_snapshots import is_in_snapshot, newest_of_all, row_in
-from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, NO_BLOCK
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW, SYMLINK
+from hdfsd.namespace.state.file_blocks import MANY_BLOCKS
+from hdfsd.namespace.state.file_space import size_and_space
+from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW, SYMLINK, FileLayout
 from hdfsd.namespace.state.snapshot import CURRENT, NO_SNAPSHOT
-from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_COUNT, STRIPING_POLICY_IDS
+from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_COUNT
 from hdfsd.namespace.state.tree import Namespace
-from hdfsd.namespace.state.usage_by_type import charged_types
+from hdfsd.namespace.state.usage_by_type import add_by_type
 
 _BLOCKS_PER_COST = 4
 _SINGLE_COST = 5
@@ -108,8 +110,7 @@ def _count_current(
     # the name of the next child, or None when all that is below the directory has been counted.
     stack: list[tuple[int, int, bytes | None]] = [(top, ids[top], b"")]
     while stack:
-        files = array("i")
-        policies: list[int] = []
+        files, policies = array("i"), array("i")
         cost, outdated = 0, len(stack)
         while stack and cost < size:
             row, inode_id, first = stack.pop()
@@ -145,8 +146,7 @@ def _count_current(
             policies += _inherited_policies(ns, row, directories, found)
             cost += len(found) + len(directories)
         if files:
-            if (single := _count_alike(ns, files, policies, counts)) is None:
-                single = _count_files(ns, files.tolist(), counts, inherited=policies)
+            single = _count_files(ns, files, counts, inherited=policies)
             stack += [(row, ids[row], b"") for row in single]
         yield cost
 
@@ -190,94 +190,77 @@ def _check_trees(
 
 def _inherited_policies(
     ns: Namespace, top: int, directories: list[int], files: Sequence[int]
-) -> list[int]:
+) -> array[int]:
     """Returns the storage policy of each file's directory. The directories come parents first."""
     own, known = ns.directory_policies, {top: attributes.effective_policy(ns, top)}
     if not own or own.keys().isdisjoint(directories):
-        return [known[top]] * len(files)
+        return array("i", [known[top]]) * len(files)
     for row in directories:
         known[row] = own.get(row) or known[ns.parents[row]]
-    return [known[ns.parents[row]] for row in files]
+    return array("i", [known[ns.parents[row]] for row in files])
 
 
 def _batch_size(ns: Namespace) -> int:
     return min(ns.sizes.counting_batch, ns.limits.summary_step or OFF)
 
 
-def _are_few(ns: Namespace, files: Sized) -> bool:
-    return len(files) < ns.sizes.counting_batch_from
-
-
-def _count_alike(
-    ns: Namespace, files: array[int], policies: list[int], counts: Counts
-) -> list[int] | None:
-    """Counts a batch of replicated files that have one layout, one inherited policy, and at most
-    one block each. Links, open files and files with earlier states are returned uncounted. Returns
-    None, and counts nothing, if the batch is of another kind, or has many or only such inodes."""
-    numpy_from, snapshots = ns.sizes.gathering_from, ns.snapshots
-    layouts = values_at(ns.layout_of, files, numpy_from)
-    if not are_alike(layouts) or policies.count(policies[0]) < len(policies):
-        return None
-    rows = BitMap(array("I", files.tobytes()))
-    others = rows & snapshots.versions.rows
-    for table in (ns.symlinks, ns.open_files, snapshots.renamed_from):
-        if table and not table.keys().isdisjoint(files):
-            others.update(filter(table.__contains__, files))
-    if others:
-        if others == rows or not _are_few(ns, others):
-            return None
-        files = array("i", (rows - others).to_array().tobytes())
-    replication, _, own_policy, is_striped = ns.layouts[layouts[0]]
-    block_ids = values_at(ns.blocks.ids, files, numpy_from)
-    lengths = values_at(ns.blocks.lengths, files, numpy_from)
-    if is_striped or (lowest_id := min(block_ids)) < NO_BLOCK:
-        return None
-    length = sum(compress(lengths, block_ids) if lowest_id == NO_BLOCK else lengths)
-    space = length * (replication or 1)
-    counts.files += len(files)
-    counts.length += length
-    counts.space += space
-    _count_types(counts, own_policy or policies[0], length, space)
-    return [*others]
-
-
 def _count_files(
     ns: Namespace,
-    files: list[int],
+    files: Sequence[int],
     counts: Counts,
     *,
-    inherited: list[int] | None = None,
+    inherited: Sequence[int] | None = None,
     is_former: bool = False,
 ) -> list[int]:
     """Counts many files at once, and returns those that must be counted one by one. `inherited` has
     the storage policy of each file's directory, if the caller knows it. With `is_former`, files may
     be deleted, and only those are counted that all snapshots show alike."""
-    if _are_few(ns, files):
-        return files
+    if len(files) < (batch_from := ns.sizes.counting_batch_from):
+        return _count_few(ns, files, inherited, counts) if inherited else [*files]
     import numpy as np
 
     from hdfsd.namespace.state import settled_files as settled
 
     rows, keys = settled.integers(files), settled.integers(inherited or _latest_policies(ns, files))
     states = settled.last_states(ns, rows, settled.are_deleted(ns, rows)) if is_former else rows
-    is_settled, is_uniform, replications = settled.compare(ns, rows, states)
+    is_settled, is_uniform, replications = settled.compare(
+        ns, rows, states, versions_from=batch_from
+    )
     fits = (is_uniform if is_former else is_settled) & (np.asarray(ns.kinds)[rows] == FILE)
-    groups = settled.totals(ns, states[fits], keys[fits], replications[fits])
-    for key, layout, number, length, space in groups:
+    keys = keys[fits]
+    groups = settled.groups(ns, states[fits], keys, replications[fits])
+    for first, layout, number, length, _, space in groups:
         counts.files += number
         counts.length += length
         counts.space += space
-        policy_id = (layout.storage_policy_id or key) if inherited else key
-        if not layout.ec_policy_id or policy_id in STRIPING_POLICY_IDS:
-            _count_types(counts, policy_id, length, length * (layout.replication or 1))
+        key = keys.item(first)
+        _count_types(
+            counts, layout, attributes.file_policy(layout, key) if inherited else key, length
+        )
     others: list[int] = rows[~fits].tolist()
+    return others
+
+
+def _count_few(
+    ns: Namespace, files: Sequence[int], inherited: Sequence[int], counts: Counts
+) -> list[int]:
+    """Counts current files that are too few for numpy. Returns the links, and the files that cost
+    more than an ordinary one because they have several blocks or earlier states."""
+    others, changed, renamed = [], ns.snapshots.versions.rows, ns.snapshots.renamed_from
+    for row, policy_id in zip(files, inherited, strict=True):
+        is_costly = ns.blocks.ids[row] == MANY_BLOCKS or row in changed or row in renamed
+        if is_costly or ns.kinds[row] != FILE:
+            others.append(row)
+        else:
+            layout = ns.layouts[ns.layout_of[row]]
+            _count_file(ns, row, attributes.file_policy(layout, policy_id), counts)
     return others
 
 
 # ---- snapshots
 
 
-def _latest_policies(ns: Namespace, rows: list[int]) -> list[int]:
+def _latest_policies(ns: Namespace, rows: Sequence[int]) -> list[int]:
     """Returns the storage policy of each row's inode. Most sites set none."""
     if ns.directory_policies or any(layout.storage_policy_id for layout in ns.layouts):
         return [attributes.latest_policy(ns, ns.ids[row]) for row in rows]
@@ -362,6 +345,7 @@ def count_deleted(
     yield from former.count_files(cost)
 
 
+@restated_in("image.usage.former_inodes._appearances")
 def _find_former(ns: Namespace, directory_ids: list[int], former: _FormerInodes) -> Iterator[int]:
     """Adds the trees of all former children to `former`, and yields the cost of each part."""
     walked: dict[int, BitMap64] = defaultdict(BitMap64)
@@ -410,6 +394,7 @@ class _FormerInodes:
     def _has_left(self, inode_id: int) -> bool:
         return not self._below_top.covers(self._ns.row_of(inode_id))
 
+    @restated_in("image.usage.former_inodes._appearances")
     def add(self, snapshot_id: int, directory: int, files: list[int]) -> None:
         ns, known, waiting = self._ns, self._known, self._waiting
         if directory != NO_ROW and ns.ids[directory] not in known:
@@ -419,6 +404,7 @@ class _FormerInodes:
             if waiting.get(row, NO_SNAPSHOT) < snapshot_id and ns.ids[row] not in known:
                 waiting[row] = snapshot_id
 
+    @restated_in("image.usage.former_inodes._ends")
     def count_files(self, cost: int) -> Iterator[int]:
         """Counts the files that were added since the last pause, and yields the costs."""
         ns, snapshots, waiting = self._ns, self._ns.snapshots, self._waiting
@@ -440,6 +426,9 @@ class _FormerInodes:
             if found != NO_ROW and inode_id not in self._known:
                 yield self._count_once(found, snapshot_id)
 
+    @restated_in(
+        "namespace.query.tree_counts._count_files", "image.usage.former_inodes.former_inodes"
+    )
     def _count_once(self, row: int, snapshot_id: int) -> int:
         ns, counts, changing = self._ns, self._counts, self._changing
         inode_id, copy = ns.ids[row], ns.snapshots.version_at(row, snapshot_id)
@@ -534,26 +523,30 @@ def _count_one(ns: Namespace, who: Principal | None, row: int, counts: Counts) -
     return _SINGLE_COST
 
 
+@restated_in(
+    "namespace.query.tree_counts._count_files", "image.usage.snapshot_diffs.SnapshotDiffs.file_at"
+)
 def _count_file(
     ns: Namespace, row: int, policy_id: int, counts: Counts, charged: int | None = None
 ) -> None:
     """Counts a state of a file. The space is that of the row `charged`, if one is given."""
     layout, length = ns.layouts[ns.layout_of[row]], ns.blocks.length(row)
-    is_open, replicas = row in ns.open_files, layout.replication or 1
+    is_open = row in ns.open_files
     has_past = row in ns.snapshots.versions or row in ns.snapshots.renamed_from
     if charged is None and (is_open or layout.ec_policy_id or has_past):
         charged = row
     counts.files += 1
     counts.length += length
-    counts.space += length * replicas if charged is None else usage.held(ns, charged)[1]
-    # Hadoop counts only the current file by storage type, not what snapshots hold, and of a
-    # striped file only its data.
-    raw = usage.raw_bytes(ns, row) if is_open and not layout.ec_policy_id else length
-    _count_types(counts, policy_id, raw, raw * replicas)
+    if charged is None:
+        counts.space += size_and_space(length, layout.replication)[1]
+    else:
+        counts.space += usage.held(ns, charged)[1]
+    if policy_id:
+        raw = usage.raw_bytes(ns, row) if is_open and not layout.ec_policy_id else length
+        _count_types(counts, layout, policy_id, raw)
 
 
-def _count_types(counts: Counts, policy_id: int, size: int, space: int) -> None:
-    if policy_id and (charged := charged_types(policy_id)) is not None:
-        first, other = charged
-        counts.types[first] += size
-        counts.types[other] += space - size
+def _count_types(counts: Counts, layout: FileLayout, policy_id: int, length: int) -> None:
+    """Counts files by storage type. As in Hadoop, this leaves out the parity of striped files, and
+    the blocks and replicas that only snapshots need."""
+    add_by_type(counts.types, policy_id, *size_and_space(length, layout.replication))

@@ -10,7 +10,7 @@ from hdfsd.base.paths import ZONE_XATTR
 from hdfsd.editlog.ops import XATTR_RAW, XATTR_SYSTEM, XAttr
 from hdfsd.erasure.layout import Layout
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_QUOTAS, NO_ROW, ROOT, Quotas
+from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_QUOTAS, NO_ROW, ROOT, FileLayout, Quotas
 from hdfsd.namespace.state.retained import EcPolicyRecord
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
 from hdfsd.namespace.state.storage_policy import (
@@ -49,17 +49,21 @@ def own_policy(ns: Namespace, row: int) -> int:
 def effective_policy(ns: Namespace, row: int) -> int:
     """Returns the storage policy id of the row or of its nearest ancestor that has one, or 0."""
     if ns.kinds[row] == FILE:
-        _, _, own, is_striped = ns.layouts[ns.layout_of[row]]
-        if is_striped:
-            return _for_striped(own or effective_policy(ns, ns.parents[row]))
-        if own:
-            return own
+        _, _, own, is_striped = layout = ns.layouts[ns.layout_of[row]]
+        if own or is_striped:
+            return file_policy(layout, 0 if own else effective_policy(ns, ns.parents[row]))
         row = ns.parents[row]
     policies = ns.directory_policies
     if not policies:
         return 0
     directory = ns.policy_search.nearest(row)
     return 0 if directory == NO_ROW else policies[directory]
+
+
+def file_policy(layout: FileLayout, inherited: int) -> int:
+    """Returns the storage policy that applies to a file, given the policy of its directory."""
+    policy_id = layout.storage_policy_id or inherited
+    return _for_striped(policy_id) if layout.ec_policy_id else policy_id
 
 
 def _for_striped(policy_id: int) -> int:

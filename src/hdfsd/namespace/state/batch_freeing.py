@@ -2,11 +2,13 @@
 
 A batch handles uniform files (`settled_files`) and directories, unless they were renamed under
 snapshots. The results equal those of `snapshot_history`, which takes the rows that a batch returns.
+Both take their decisions from `snapshot.needs_version` and `snapshot.is_unused`.
 """
 
 from __future__ import annotations
 
 from collections import Counter
+from itertools import product
 
 import numpy as np
 from pyroaring import BitMap
@@ -29,21 +31,21 @@ from hdfsd.namespace.state.settled_files import (
     among,
     are_deleted,
     compare,
+    groups,
     integers,
     last_states,
-    totals,
     versions_of,
 )
-from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
+from hdfsd.namespace.state.snapshot import NO_SNAPSHOT, is_unused, needs_version
 from hdfsd.namespace.state.snapshot_history import Freed
 from hdfsd.namespace.state.tree import Namespace
-from hdfsd.namespace.state.usage_by_type import decide, of_striped
 
 _VERSIONS_PER_COST = 4
 
 
 class _Batch:
-    """As many rows from the start of a list as one step can afford."""
+    """The first rows of a list, up to the cost `cost_max` of one step. A row that the batch leaves
+    to its caller costs at least `single_cost`, and another row at least 1."""
 
     _has_deleted_rows = False
 
@@ -101,18 +103,20 @@ class Deletion(_Batch):
         self._cut(fits)
 
     def run(self, freed: Freed) -> list[int]:
-        """Call this when the trees are unlinked. Returns the rows that need `delete_inode`."""
+        """Deletes the rows, whose trees must be unlinked already. A row that a snapshot contains
+        stays as a deleted row. Returns the rows for which the caller must call `delete_inode`."""
         ns, fits, newest = self._ns, self._fits, self._newest[: len(self.rows)]
         single: list[int] = self.rows[~fits].tolist()
         history.record_deletions(ns, single, newest[~fits].tolist())
         rows, newest = self.rows[fits], newest[fits]
         for inode_id in np.sort(np.asarray(ns.ids)[rows]).tolist():
             ns.index.delete(inode_id)
-        if len(gone := rows[newest == NO_SNAPSHOT]):
+        is_gone = _are_unused(is_deleted=True, has_versions=newest != NO_SNAPSHOT)
+        if len(gone := rows[is_gone]):
             _refund(ns, gone, gone, freed)
             _free(ns, gone)
-        if len(kept := rows[newest != NO_SNAPSHOT]):
-            _add_last_versions(ns, kept, newest[newest != NO_SNAPSHOT])
+        if len(kept := rows[~is_gone]):
+            _add_last_versions(ns, kept, newest[~is_gone])
             _empty(ns, kept)
             for row in kept.tolist():
                 ns.snapshots.deleted_inodes[ns.ids[row]] = row
@@ -127,21 +131,23 @@ class Release(_Batch):
     _has_deleted_rows = True
 
     def run(self, snapshot_id: int, freed: Freed) -> list[int]:
-        """Returns the rows that still need `release_version`."""
+        """Passes each row's version on to the next older snapshot if that needs it, and drops it
+        otherwise. Returns the rows for which the caller must call `release_version`."""
         ns, snapshots = self._ns, self._ns.snapshots
         rows, states = self.rows[self._fits], self._states[self._fits]
         heirs = integers(newest_of_all(ns, rows.tolist(), snapshot_id))
         counts, ids, copies = versions_of(ns, rows)
         at = np.flatnonzero(ids == snapshot_id)
-        passes = heirs > np.where(at > counts.cumsum() - counts, ids[at - 1], NO_SNAPSHOT)
+        older = np.where(at > counts.cumsum() - counts, ids[at - 1], NO_SNAPSHOT)
+        passes = needs_version(heirs, older)
         ids[at] = np.where(passes, heirs, NO_SNAPSHOT)
         counts, stays = counts - ~passes, ids != NO_SNAPSHOT
         set_pairs(snapshots.versions, rows, counts, ids[stays], copies[stays])
         snapshots.rows_by_snapshot[snapshot_id] -= bitmap(rows)
         add_to_sets(snapshots.rows_by_snapshot, heirs[passes], rows[passes])
         is_deleted, above = states != rows, []
-        if (is_unused := is_deleted & (counts == 0)).any():
-            above = _free_deleted(ns, rows[is_unused], states[is_unused], freed)
+        if (is_gone := _are_unused(is_deleted, counts > 0)).any():
+            above = _free_deleted(ns, rows[is_gone], states[is_gone], freed)
         dropped = copies[~stays]
         for copy in dropped[_have_rare_attributes(ns, dropped)].tolist():
             ns.clear_row(copy)
@@ -150,7 +156,7 @@ class Release(_Batch):
         for directory in above:
             if ns.kinds[directory] == DIRECTORY:  # It may have been freed with one below it.
                 history.free_unused(ns, directory)
-        _place(ns, rows[is_deleted & ~is_unused])
+        _place(ns, rows[is_deleted & ~is_gone])
         single: list[int] = self.rows[~self._fits].tolist()
         return single
 
@@ -165,6 +171,14 @@ def _are(ns: Namespace, rows: Integers, kind: int) -> Flags:
 
 def _parents(ns: Namespace, rows: Integers) -> Integers:
     return np.asarray(ns.parents)[rows].astype(np.int64)
+
+
+def _are_unused(is_deleted: Flags | bool, has_versions: Flags) -> Flags:
+    """Returns which rows can be freed once their former children are gone. The rule is asked once
+    for each of the four combinations."""
+    pairs = product((False, True), repeat=2)
+    answers = np.array([is_unused(one, other, has_former_children=False) for one, other in pairs])
+    return answers.take(2 * is_deleted + has_versions)
 
 
 def _are_renamed(ns: Namespace, rows: Integers) -> Flags:
@@ -198,7 +212,7 @@ def _add_last_versions(ns: Namespace, rows: Integers, newest: Integers) -> None:
     unless they have one."""
     snapshots = ns.snapshots
     counts, ids, _ = versions_of(ns, rows)
-    lacks = newest > np.append(NO_SNAPSHOT, ids)[counts.cumsum() * (counts > 0)]
+    lacks = needs_version(newest, np.append(NO_SNAPSHOT, ids)[counts.cumsum() * (counts > 0)])
     rows, newest = rows[lacks], newest[lacks]
     counts, ids, copies = versions_of(ns, rows)
     ends, added = counts.cumsum(), _move_to_copies(ns, rows)
@@ -255,11 +269,11 @@ def _refund(ns: Namespace, rows: Integers, states: Integers, freed: Freed) -> No
     holders = parents[tops]
     for directory, count in Counter(holders.tolist()).items():
         ns.totals.add(directory, -count)
-    for directory, layout, _, length, space in totals(ns, states[is_file], holders[is_file]):
-        size, decided = (0, of_striped(space)) if layout.ec_policy_id else (length, ())
-        if layout.storage_policy_id:
-            decided = decide(layout.storage_policy_id, size, space, decided)
-        usage.charge(ns, directory, usage.Use(0, size, space, decided), -1)
+    holders = holders[is_file]
+    files = groups(ns, states[is_file], holders, np.zeros_like(holders))
+    for first, layout, _, _, size, space in files:
+        use = usage.of_files(layout.storage_policy_id, layout.ec_policy_id != 0, size, space)
+        usage.charge(ns, holders.item(first), use, -1)
 
 
 def _empty(ns: Namespace, rows: Integers) -> None:
@@ -296,7 +310,8 @@ def _free_deleted(ns: Namespace, rows: Integers, states: Integers, freed: Freed)
     going, is_gone = Counter(parents.tolist()), np.ones(len(rows), np.bool_)
     above, directories = _positions(rows, parents), np.flatnonzero(_are(ns, rows, DIRECTORY))
     for at, row in zip(directories.tolist(), rows[directories].tolist()):
-        if len(former.get(row, ())) > going[row]:
+        keeps_child = len(former.get(row, ())) > going[row]
+        if not is_unused(is_deleted=True, has_versions=False, has_former_children=keeps_child):
             while at >= 0 and is_gone[at]:
                 is_gone[at], at = False, above[at]
     if not is_gone.any():

@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Sequence
 
 from hdfsd.base.errors import CorruptData
+from hdfsd.base.twins import restated_in
 from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.namespace.state.inode import NO_ROW
 from hdfsd.namespace.state.usage_by_type import Decided, add_decided, decide
@@ -179,6 +180,7 @@ class DirectoryTotals:
             return self.size[row], self.space[row]
         return self.size[row] + (carried[0] << 64), self.space[row] + (carried[1] << 64)
 
+    @restated_in("namespace.state.settled_files.sum_up_wide_levels")
     def sum_up(self, directories: Sequence[int]) -> None:
         """Completes totals that only count the children of each directory (`add_alone`). Raises
         CorruptData if directories of an image contain one another."""

@@ -1,4 +1,4 @@
-"""Core. Measures many files at once, with the same results as `usage_of_files`. It imports numpy.
+"""Core. Measures many files at once, with the formula in `file_space`. It imports numpy.
 
 A file is *settled* if it is closed and has the same blocks in all its snapshots. Its last state and
 its highest replication then describe it, whether it is current or deleted. It is also *uniform* if
@@ -7,6 +7,7 @@ all its states have one layout, so that its usage stays the same while any of th
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 from typing import Any, NamedTuple
@@ -16,6 +17,7 @@ from numpy.typing import NDArray
 
 from hdfsd.base.containers.row_pair_columns import last_values, pair_counts, pairs_of
 from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, NO_BLOCK
+from hdfsd.namespace.state.file_space import size_and_space
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, FREE, NO_ROW, FileLayout
 from hdfsd.namespace.state.inode_columns import (
     Flags,
@@ -25,7 +27,6 @@ from hdfsd.namespace.state.inode_columns import (
     layout_columns,
     marked,
     ranges,
-    sums,
 )
 from hdfsd.namespace.state.tree import Namespace
 
@@ -37,6 +38,8 @@ _COPIES_MAX = 1 << 16
 
 
 def integers(values: Sequence[int]) -> Integers:
+    if isinstance(values, array):
+        return np.array(values, np.int64)
     return np.fromiter(values, np.int64, len(values))
 
 
@@ -48,7 +51,7 @@ def among(keys: Integers, *tables: Mapping[Any, Any]) -> Flags:
         if len(table) < len(keys):  # The low bits of a small table's keys rule most keys out.
             seen = np.zeros(_LOW_BITS + 1, np.bool_)
             seen[np.fromiter(table, np.int64) & _LOW_BITS] = True
-            likely = np.flatnonzero(seen[keys & _LOW_BITS])
+            likely = seen[keys & _LOW_BITS].nonzero()[0]
         if not table.keys().isdisjoint(listed := keys[likely].tolist()):
             found[likely] |= np.fromiter(map(table.__contains__, listed), np.bool_)
     return found
@@ -76,18 +79,31 @@ class Comparison(NamedTuple):
 
 
 def compare(
-    ns: Namespace, rows: Integers, states: Integers, blocks_max: float | None = None
+    ns: Namespace,
+    rows: Integers,
+    states: Integers,
+    blocks_max: float | None = None,
+    versions_from: int = 1,
 ) -> Comparison:
-    """Compares the last states of files with their versions, also with those of earlier places."""
-    snapshots, places, owners = ns.snapshots, rows, np.arange(len(rows))
-    if len(renamed := np.flatnonzero(among(rows, snapshots.renamed_from))):
-        earlier = [snapshots.earlier_rows(row)[1:] for row in rows[renamed].tolist()]
-        places = np.append(rows, [*chain.from_iterable(earlier)])
-        owners = np.append(owners, renamed.repeat([*map(len, earlier)]))
-    counts = pair_counts(snapshots.versions, places)
-    sizes = np.maximum(block_counts(ns, states), 1) * (np.bincount(owners, counts) + 1)
-    is_settled = (sizes <= (blocks_max or ns.sizes.batch_file_blocks)) & ~among(rows, ns.open_files)
-    is_uniform, replications = is_settled.copy(), np.zeros(len(rows), np.int64)
+    """Compares the last states of files with their versions, also with those of earlier places.
+
+    Some files are cheaper to handle one by one, and are reported as not settled: a file with more
+    than `blocks_max` blocks in all its states, and every file with a version if the batch has fewer
+    than `versions_from` versions in total.
+    """
+    blocks, blocks_max = block_counts(ns, states), blocks_max or ns.sizes.batch_file_blocks
+    is_settled, replications = blocks <= blocks_max, np.zeros(len(rows), np.int64)
+    if ns.open_files:
+        is_settled &= ~among(rows, ns.open_files)
+    if not ns.snapshots.versions:
+        return Comparison(is_settled, is_settled, replications)
+    places, owners = _places(ns, rows)
+    counts = pair_counts(ns.snapshots.versions, places)
+    if counts.sum() < versions_from:
+        is_settled[owners[counts > 0]] = False
+        return Comparison(is_settled, is_settled, replications)
+    is_settled &= np.maximum(blocks, 1) * (np.bincount(owners, counts) + 1) <= blocks_max
+    is_uniform = is_settled.copy()
     if len(chosen := np.flatnonzero(is_settled[owners] & (counts > 0))):
         owners, copies = owners[chosen].repeat(counts[chosen]), versions_of(ns, places[chosen])[2]
         is_settled[owners[~_have_same_blocks(ns, states[owners], copies)]] = False
@@ -100,8 +116,20 @@ def compare(
     return Comparison(is_settled, is_uniform & is_settled, replications)
 
 
+def _places(ns: Namespace, rows: Integers) -> tuple[Integers, Integers]:
+    """Returns the rows, followed by the rows that their renames have left behind. The second array
+    tells for each of them the position of its file in `rows`."""
+    snapshots, owners = ns.snapshots, np.arange(len(rows))
+    if not len(renamed := among(rows, snapshots.renamed_from).nonzero()[0]):
+        return rows, owners
+    earlier = [snapshots.earlier_rows(row)[1:] for row in rows[renamed].tolist()]
+    places = np.append(rows, [*chain.from_iterable(earlier)])
+    return places, np.append(owners, renamed.repeat([*map(len, earlier)]))
+
+
 def _have_same_blocks(ns: Namespace, states: Integers, copies: Integers) -> Flags:
-    """Returns which pairs have the same blocks in their final form."""
+    """Returns which states have exactly the blocks of their snapshot copies. None of these blocks
+    may be empty or unfinished, or have grown after a snapshot."""
     found: Flags = block_counts(ns, states) == block_counts(ns, copies)
     alike = np.flatnonzero(found)
     counts, table = blocks_of(ns, states[alike])
@@ -118,7 +146,7 @@ def stored_bytes(ns: Namespace, states: Integers, ec_policy_id: int = 0) -> Inte
     blocks = ns.blocks
     ids, lengths = np.asarray(blocks.ids)[states], np.asarray(blocks.lengths)[states]
     found = _with_parity(ns, _widened(lengths * (ids != NO_BLOCK)), ec_policy_id)
-    if len(pooled := np.flatnonzero(ids == MANY_BLOCKS)):
+    if len(pooled := (ids == MANY_BLOCKS).nonzero()[0]):
         positions = ranges(np.asarray(blocks.stamps)[states[pooled]], counts := lengths[pooled])
         each = _with_parity(ns, _widened(np.asarray(blocks.pool)[3 * positions + 2]), ec_policy_id)
         found = found.astype(np.result_type(found, each), copy=False)
@@ -137,31 +165,38 @@ def _widened(lengths: Integers) -> Integers:
 def _with_parity(ns: Namespace, lengths: Integers, ec_policy_id: int) -> Integers:
     if not ec_policy_id:
         return lengths
-    layout = ns.retained.ec_policy(ec_policy_id).layout
-    stripes, rest = lengths // layout.stripe_bytes, lengths % layout.stripe_bytes
-    unit_bytes: Integers = stripes * layout.cell_bytes + np.minimum(rest, layout.cell_bytes)
-    return lengths + layout.parity_units * unit_bytes
+    return ns.retained.ec_policy(ec_policy_id).layout.stored_bytes(lengths)
 
 
-def totals(
-    ns: Namespace, states: Integers, keys: Integers, replications: Integers | None = None
-) -> Iterator[tuple[int, FileLayout, int, int, int]]:
-    """Groups the last states of settled files by their layouts and keys. Yields each key and layout
-    with the number of files, their length, and their space."""
-    indexes = np.asarray(ns.layout_of)[states]
-    for index in np.flatnonzero(np.bincount(indexes)).tolist():
-        layout, chosen = ns.layouts[index], np.flatnonzero(indexes == index)
-        chosen = chosen[keys[chosen].argsort(kind="stable")]
-        own, lengths = keys[chosen], stored_bytes(ns, states[chosen])
-        if layout.ec_policy_id:
-            spaces = stored_bytes(ns, states[chosen], layout.ec_policy_id)
-        else:
-            older = 0 if replications is None else replications[chosen]
-            spaces = lengths * np.maximum(older, layout.replication or 1)
-        starts = np.flatnonzero(np.append(True, own[1:] != own[:-1]))
-        added = np.add.reduceat(np.array((np.ones_like(own), lengths, spaces)), starts, axis=1)
-        for key, count, length, space in zip(own[starts].tolist(), *added.tolist(), strict=True):
-            yield key, layout, count, length, space
+Group = tuple[int, FileLayout, int, int, int, int]
+"""The position of a group's first file, the layout and the number of its files, and their total
+length, size and space."""
+
+
+def groups(
+    ns: Namespace, states: Integers, keys: Integers, replications: Integers
+) -> Iterator[Group]:
+    """Measures the last states of settled files. Files form a group if they have the same layout,
+    the same key, such as their directory, and the same value in `Comparison.replications`. The
+    formula is applied once to each group."""
+    if not len(states):
+        return
+    table = np.array((np.asarray(ns.layout_of)[states], keys, replications))
+    starts = firsts = np.zeros(1, np.int64)
+    if table[:, 1:].tobytes() != table[:, :-1].tobytes():  # Most batches are a single group.
+        order = np.lexsort(table)
+        starts = np.append(0, np.flatnonzero(np.diff(table.take(order, axis=1)).any(axis=0)) + 1)
+        states, firsts = states[order], order[starts]
+    indexes, _, older = table.take(firsts, axis=1).tolist()
+    layouts, bounds = [ns.layouts[index] for index in indexes], [*starts.tolist(), len(states)]
+    stored = {
+        policy: np.add.reduceat(stored_bytes(ns, states, policy), starts).tolist()
+        for policy in {0, *(layout.ec_policy_id for layout in layouts)}
+    }
+    for at, (first, layout) in enumerate(zip(firsts.tolist(), layouts, strict=True)):
+        policy, replication = layout.ec_policy_id, max(layout.replication, older[at])
+        size, space = size_and_space(stored[policy][at], replication, policy != 0)
+        yield first, layout, bounds[at + 1] - bounds[at], stored[0][at], size, space
 
 
 def sum_up_wide_levels(ns: Namespace, directories: Sequence[int]) -> list[int]:
@@ -241,28 +276,22 @@ class SettledFiles:
         storage or erasure coding policy are left to the caller, in groups with the same directory
         and layout: this yields one of the rows, the size and the space of each group. Once the
         total space might overflow the columns, all further files are left to the caller too."""
-        ns, space = self._ns, 0.0
+        ns, total = self._ns, 0.0
         has_policy = (self._layouts.storage_policies | self._layouts.ec_policies) != 0
         counted = self.is_settled & (np.asarray(ns.parents) != NO_ROW)
-        for start in range(0, len(counted), size := ns.sizes.batch_rows):
-            rows = start + np.flatnonzero(counted[start : start + size])
+        for start in range(0, len(counted), step := ns.sizes.batch_rows):
+            rows = start + np.flatnonzero(counted[start : start + step])
             parents = np.asarray(ns.parents)[rows].astype(np.int64)
-            layouts = np.asarray(ns.layout_of)[self.states[rows]]
-            held, own = self._held(rows), has_policy[layouts]
-            if (space := space + _magnitude(held[1])) >= _SAFE_SUM:
-                own[:] = True
-            for column, values in zip((ns.totals.size, ns.totals.space), held, strict=True):
-                np.add.at(np.asarray(column), parents, (values * ~own).astype(np.int64, copy=False))
-            codes = (parents << 32 | layouts)[own]
-            _, first, counts = np.unique(codes, return_index=True, return_counts=True)
-            totals = [sums(values[own][np.argsort(codes)], counts) for values in held]
-            yield from np.column_stack((rows[own][first], *totals)).tolist()
-
-    def _held(self, rows: Integers) -> tuple[Integers, Integers]:
-        """Works like `usage_of_files.held`."""
-        states = self.states[rows].astype(np.int64)
-        stored, policies = stored_bytes(self._ns, states), self.ec_policies(states)
-        for policy in set(policies[policies != 0].tolist()):
-            stored[policies == policy] = stored_bytes(self._ns, states[policies == policy], policy)
-        replications = self.replications[rows] * (policies == 0)
-        return stored * (policies == 0), stored * np.where(replications, replications, 1)
+            states, replications = self.states[rows].astype(np.int64), self.replications[rows]
+            is_left = has_policy[np.asarray(ns.layout_of)[states]]
+            sizes, spaces = size_and_space(stored_bytes(ns, states) * ~is_left, replications)
+            if (total := total + _magnitude(spaces)) < _SAFE_SUM:
+                for column, values in ((ns.totals.size, sizes), (ns.totals.space, spaces)):
+                    np.add.at(np.asarray(column), parents, values.astype(np.int64, copy=False))
+            else:
+                is_left[:] = True
+            left = groups(ns, states[is_left], parents[is_left], replications[is_left])
+            rows = rows[is_left]
+            for first, _, _, _, size, space in left:
+                total += abs(space)
+                yield [rows.item(first), size, space]

@@ -12,12 +12,14 @@ from __future__ import annotations
 from bisect import bisect_left, insort
 from dataclasses import dataclass, field
 from operator import attrgetter
+from typing import Any
 
 from pyroaring import BitMap
 
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.containers.row_pairs import RowPairs
 from hdfsd.base.ids import Block, BlockId
+from hdfsd.erasure.layout import Amount
 from hdfsd.namespace.state.children import name_order
 from hdfsd.namespace.state.inode import Quotas
 from hdfsd.namespace.state.pending_recovery import UnfinishedBlock
@@ -225,3 +227,15 @@ class SnapshotManager:
         while row in self.renamed_to:
             row = self.renamed_to[row]
         return self.earlier_rows(row)
+
+
+def needs_version(snapshot_id: Amount, recorded_id: Amount) -> Any:
+    """Returns whether a snapshot that contains a row lacks a version of it. `recorded_id` is the
+    snapshot of the row's newest version up to then. Both may be NO_SNAPSHOT. For arrays of ids, the
+    result is an array of flags."""
+    return snapshot_id > recorded_id
+
+
+def is_unused(is_deleted: bool, has_versions: bool, has_former_children: bool) -> bool:
+    """Returns whether nothing refers to a row any more, so that it can be freed."""
+    return is_deleted and not has_versions and not has_former_children

@@ -6,12 +6,14 @@ from dataclasses import replace
 
 from hdfsd.base.containers.name_column import copy_names
 from hdfsd.base.ids import InodeId
+from hdfsd.base.twins import restated_in
 from hdfsd.namespace.state.attributes import quotas_of
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_QUOTAS
 from hdfsd.namespace.state.pending_recovery import PendingRecovery, UnfinishedBlock
 from hdfsd.namespace.state.tree import Namespace
 
 
+@restated_in("namespace.state.batch_freeing._move_to_copies")
 def copy_inode(ns: Namespace, row: int) -> int:
     """Copies all that an inode has now, including its list of children."""
     copy = copy_identity(ns, row)
@@ -82,6 +84,7 @@ def note_unfinished_block(ns: Namespace, row: int) -> None:
         )
 
 
+@restated_in("namespace.state.batch_freeing._empty")
 def empty(ns: Namespace, row: int) -> None:
     """Turns an unlinked inode that snapshots contain into a deleted row without attributes."""
     ns.clear_row(row)

@@ -15,11 +15,18 @@ from itertools import pairwise
 from typing import cast
 
 from hdfsd.base.ids import Block, BlockId, InodeId
+from hdfsd.base.twins import restated_in
 from hdfsd.namespace.state import snapshot_copies, usage
 from hdfsd.namespace.state.containing_snapshots import has_child, is_in_snapshot, newest_snapshot
 from hdfsd.namespace.state.effects import BlocksRemoved, Effect, ReplicationChanged
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
-from hdfsd.namespace.state.snapshot import NO_SNAPSHOT, Snapshot, SnapshottableDirectory
+from hdfsd.namespace.state.snapshot import (
+    NO_SNAPSHOT,
+    Snapshot,
+    SnapshottableDirectory,
+    is_unused,
+    needs_version,
+)
 from hdfsd.namespace.state.tree import Namespace
 
 
@@ -153,7 +160,7 @@ def is_block_in_snapshot(ns: Namespace, row: int, index: int) -> bool:
     snapshots = ns.snapshots
     if not snapshots.count:
         return False
-    if newest_snapshot(ns, row) > snapshots.last_recorded(row):
+    if needs_version(newest_snapshot(ns, row), snapshots.last_recorded(row)):
         return True  # The snapshot contains the current state of the file.
     return snapshot_block_count(ns, row) > index
 
@@ -180,13 +187,14 @@ def record_write(ns: Namespace, row: int, is_shared: bool) -> None:
         record_modification(ns, row)
 
 
+@restated_in("namespace.state.batch_freeing._add_last_versions")
 def record_modification_for(ns: Namespace, row: int, newest_id: int) -> None:
     """Works like `record_modification`, when the newest snapshot that contains the row is known."""
     # The new copy of a closed file has the present blocks, so it need not be compared with them.
     is_open = row in ns.open_files
     if ns.kinds[row] == FILE and not is_open:
         _record_grown_blocks(ns, row)
-    if newest_id != NO_SNAPSHOT and newest_id > ns.snapshots.last_recorded(row):
+    if newest_id != NO_SNAPSHOT and needs_version(newest_id, ns.snapshots.last_recorded(row)):
         add_version(ns, row, newest_id, snapshot_copies.copy_inode(ns, row))
     if is_open:
         _record_grown_blocks(ns, row)
@@ -336,6 +344,7 @@ def _move(ns: Namespace, row: int, directory: int) -> None:
 # ---- deletion of inodes
 
 
+@restated_in("namespace.state.batch_freeing.Deletion.run")
 def record_deletions(ns: Namespace, rows: Sequence[int], newest_ids: Sequence[int]) -> None:
     """Prepares the rows of whole trees for `delete_inode`, given the newest snapshot of each."""
     for row, newest_id in zip(rows, newest_ids, strict=True):
@@ -344,6 +353,7 @@ def record_deletions(ns: Namespace, rows: Sequence[int], newest_ids: Sequence[in
             ns.children.clear(row)
 
 
+@restated_in("namespace.state.batch_freeing.Deletion.run")
 def delete_inode(ns: Namespace, row: int, freed: Freed) -> None:
     """Deletes an inode that is already unlinked and has no children. Its versions for snapshots
     remain in a deleted row. Call `record_modification` first."""
@@ -363,6 +373,7 @@ def delete_inode(ns: Namespace, row: int, freed: Freed) -> None:
     place_or_free(ns, row)
 
 
+@restated_in("namespace.state.batch_freeing.Release.run")
 def place_or_free(ns: Namespace, row: int) -> None:
     """Puts a deleted row in its place (`place`), or frees it when no snapshot contains it."""
     if row in ns.snapshots.versions:
@@ -371,15 +382,14 @@ def place_or_free(ns: Namespace, row: int) -> None:
         free_unused(ns, row)
 
 
+@restated_in("namespace.state.batch_freeing._free_deleted")
 def free_unused(ns: Namespace, row: int) -> None:
     """Frees a deleted row if nothing refers to it, then its directory under the same condition, and
     so on. The rest of a long chain waits in `SnapshotManager.unused_rows`."""
     snapshots, left = ns.snapshots, ns.sizes.unused_directories_step
     snapshots.unused_rows.pop(row, None)
-    while (
-        row not in snapshots.versions
-        and row not in snapshots.deleted_children
-        and ns.is_deleted(row)
+    while is_unused(
+        ns.is_deleted(row), row in snapshots.versions, row in snapshots.deleted_children
     ):
         if not left:
             snapshots.unused_rows[row] = None
@@ -394,6 +404,7 @@ def free_unused(ns: Namespace, row: int) -> None:
         row = directory
 
 
+@restated_in("namespace.state.batch_freeing._free_deleted")
 def _free_deleted_row(ns: Namespace, row: int) -> None:
     snapshots, inode_id = ns.snapshots, ns.ids[row]
     snapshots.unused_rows.pop(row, None)
@@ -448,6 +459,7 @@ def delete_snapshot(ns: Namespace, record: SnapshottableDirectory, snapshot: Sna
     ns.snapshots.deleted_snapshots[snapshot.snapshot_id] = None
 
 
+@restated_in("namespace.state.batch_freeing.Release.run")
 def release_version(ns: Namespace, row: int, snapshot_id: int, freed: Freed) -> None:
     """Updates a row that has a version for a deleted snapshot. The version passes to the next older
     snapshot that contains the inode, or is dropped when that snapshot already has one."""
@@ -457,7 +469,7 @@ def release_version(ns: Namespace, row: int, snapshot_id: int, freed: Freed) -> 
     copy = versions[at][1]
     older = versions[at - 1][0] if at else NO_SNAPSHOT
     next_older = newest_snapshot(ns, row, snapshot_id)
-    if next_older > older:
+    if needs_version(next_older, older):
         snapshots.versions[row] = (*versions[:at], (next_older, copy), *versions[at + 1 :])
         snapshots.index_version(row, next_older)
     else:
@@ -483,6 +495,7 @@ def release_deleted_versions(ns: Namespace, row: int, freed: Freed) -> None:
                 release_version(ns, member, snapshot_id, freed)
 
 
+@restated_in("namespace.state.batch_freeing.Release.run")
 def _free_copy(ns: Namespace, row: int, copy: int) -> list[int]:
     """Frees a snapshot copy that no version uses; returns the ids of the freed blocks."""
     block_ids: list[int] = []

@@ -31,6 +31,7 @@ from hdfsd.base.containers.row_values import PackedRowValues, RowValues
 from hdfsd.base.containers.shrinking import shrink
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import FIRST_BLOCK_ID, ROOT_INODE_ID, Block, BlockId, GenStamp, InodeId
+from hdfsd.base.twins import restated_in
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.config.sizes import Sizes
 from hdfsd.editlog.ops import AclEntry
@@ -234,6 +235,7 @@ class Namespace:
         """Makes the next new inodes take these free rows, in this order."""
         self.free_rows.extend(reversed(rows))
 
+    @restated_in("namespace.state.batch_freeing._free")
     def free_row(self, row: int) -> None:
         """Frees a row. It must be in no directory and not in the index, and have no attributes
         (`clear_row`)."""
@@ -249,6 +251,7 @@ class Namespace:
         self.blocks.clear(row)
         self.free_rows.append(row)
 
+    @restated_in("namespace.state.batch_freeing._empty")
     def clear_row(self, row: int) -> None:
         """Removes an inode from the side tables."""
         if self.kinds[row] == FILE:
@@ -508,6 +511,7 @@ class Namespace:
             self.shape.changes += 1
         self.parents[row] = directory
 
+    @restated_in("namespace.state.batch_freeing.Deletion.run")
     def free_inode(self, row: int) -> list[int]:
         """Frees a row that is in no directory and has no children; returns its blocks' ids."""
         block_ids = self.blocks.tail(row, 0)[0] if self.kinds[row] == FILE else []

@@ -4,8 +4,8 @@ Totals are updated by differences: each change of an inode, or of its place, is 
 directories above. So setting quotas and moving or deleting trees needs no count. The totals are
 exact at any size, and only replies limit them to 63 bits (docs/reference/counters.md).
 
-`usage_of_files` computes the space of a file, both for these charges and for the checks of quotas.
-`usage_by_type` divides it among storage types.
+`usage_of_files` finds the blocks that a file counts, for these charges and for the checks of
+quotas. `file_space` computes their space, and `usage_by_type` divides it among storage types.
 
 A file that was renamed out of a snapshot counts at its old place too, as in Hadoop, because its
 blocks stay there when the file is deleted. The space of the root leaves these repetitions out.
@@ -17,8 +17,10 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import NamedTuple
 
+from hdfsd.base.twins import restated_in
 from hdfsd.namespace.state import attributes
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
+from hdfsd.namespace.state.file_space import of_blocks
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, FREE, NO_ROW, ROOT
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
 from hdfsd.namespace.state.tree import Namespace
@@ -74,13 +76,11 @@ def decided_at(ns: Namespace, directory: int, use: Use) -> Use:
 def raw_bytes(ns: Namespace, row: int) -> int:
     """Returns the bytes of one replica of a file for its quota; a block being written counts as a
     full one."""
-    length = ns.blocks.length(row)
-    record = ns.open_files.get(row)
-    if record is not None and record.last_open:
-        last = ns.blocks.last(row)
-        if last is not None:
-            length += ns.layouts[ns.layout_of[row]].block_size - last.num_bytes
-    return length
+    lengths, record, open_bytes = ns.blocks.lengths_of(row), ns.open_files.get(row), 0
+    if record is not None and record.last_open and lengths:
+        lengths.pop()
+        open_bytes = ns.layouts[ns.layout_of[row]].block_size
+    return of_blocks(lengths, 1, None, open_bytes)[0]
 
 
 def held_bytes(ns: Namespace, row: int) -> tuple[int, int]:
@@ -97,10 +97,18 @@ def of_bytes(ns: Namespace, row: int, size: int, space: int) -> Use:
     versions = ns.snapshots.versions.get(row)
     state = versions[-1][1] if versions and ns.is_deleted(row) else row
     policy_id = ns.layouts[ns.layout_of[state]].storage_policy_id
-    decided = of_striped(space) if not size and attributes.ec_policy_id(ns, row) else ()
+    return of_files(policy_id, not size and attributes.ec_policy_id(ns, row) != 0, size, space)
+
+
+def of_files(policy_id: int, is_striped: bool, size: int, space: int) -> Use:
+    """Returns the usage of bytes in files whose own storage policy is `policy_id`, or 0."""
+    decided = of_striped(space) if is_striped else ()
     return Use(0, size, space, decide(policy_id, size, space, decided) if policy_id else decided)
 
 
+@restated_in(
+    "namespace.state.settled_files.SettledFiles.add_bytes", "namespace.state.batch_freeing._refund"
+)
 def of_inode(ns: Namespace, row: int) -> Use:
     """Returns the usage of a single inode."""
     if ns.kinds[row] != FILE:
@@ -226,6 +234,7 @@ def count_all(ns: Namespace) -> None:
     totals.sum_up(_count_columns(ns) if is_large else _count_rows(ns))
 
 
+@restated_in("namespace.state.usage._count_columns")
 def _count_rows(ns: Namespace) -> list[int]:
     """Lets each directory count its own children, and returns the directories."""
     copies = {row for versions in ns.snapshots.versions.values() for _, row in versions}

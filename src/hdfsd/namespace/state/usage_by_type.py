@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from functools import cache
 from operator import add
 
+from hdfsd.erasure.layout import Amount
 from hdfsd.namespace.state.storage_policy import (
     ORDINAL_OF_TYPE,
     QUOTA_STORAGE_TYPES,
@@ -64,11 +65,17 @@ def by_type(policy_id: int, size: int, space: int) -> tuple[int, ...]:
     """Returns the bytes by storage type of files under a policy. They are 0 for the unspecified
     policy."""
     found = [0] * STORAGE_TYPE_COUNT
+    add_by_type(found, policy_id, size, space)
+    return tuple(found)
+
+
+def add_by_type(totals: list[Amount], policy_id: int, size: Amount, space: Amount) -> None:
+    """Adds the bytes of files under a policy to totals that are indexed by storage type."""
     if (charged := charged_types(policy_id)) is not None:
         first, last = charged
-        found[first] += size
-        found[last] += space - size
-    return tuple(found)
+        # With arrays, a sum may need a wider type, so it can't be made in place.
+        totals[first] = totals[first] + size
+        totals[last] = totals[last] + (space - size)
 
 
 def decide(policy_id: int, size: int, space: int, decided: Decided) -> Decided:

@@ -11,9 +11,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from hdfsd.base.twins import restated_in
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
 from hdfsd.namespace.state.file_blocks import MANY_BLOCKS, NO_BLOCK
 from hdfsd.namespace.state.file_space import of_blocks
+from hdfsd.namespace.state.snapshot import needs_version
 from hdfsd.namespace.state.tree import Namespace
 
 
@@ -37,6 +39,9 @@ DEPARTURE = DELETION._replace(has_left=True)
 _UNCHANGED = Planned()
 
 
+@restated_in(
+    "namespace.state.settled_files.groups", "image.usage.snapshot_diffs.SnapshotDiffs.held"
+)
 def held(ns: Namespace, row: int, planned: Planned = _UNCHANGED) -> tuple[int, int]:
     """Returns the size and the space of a file, as `file_space` defines them."""
     if planned is _UNCHANGED and ns.blocks.ids[row] == NO_BLOCK and not _has_past(ns, row):
@@ -81,6 +86,9 @@ def _has_past(ns: Namespace, row: int) -> bool:
     return row in ns.snapshots.versions.rows or row in ns.snapshots.renamed_from
 
 
+@restated_in(
+    "namespace.state.settled_files.compare", "image.usage.snapshot_diffs.SnapshotDiffs.held"
+)
 def _snapshot_states(ns: Namespace, row: int, has_left: bool) -> list[int]:
     """Returns the snapshot copies that count for a row, newest first."""
     snapshots = ns.snapshots
@@ -96,9 +104,10 @@ def _snapshot_states(ns: Namespace, row: int, has_left: bool) -> list[int]:
 
 def _is_shown_by_snapshot(ns: Namespace, row: int) -> bool:
     """Returns whether a snapshot has the present state of a row, and keeps it after a change."""
-    return newest_snapshot(ns, row) > ns.snapshots.last_recorded(row)
+    return bool(needs_version(newest_snapshot(ns, row), ns.snapshots.last_recorded(row)))
 
 
+@restated_in("image.usage.snapshot_diffs.SnapshotDiffs.held")
 def _dropped_blocks(
     ns: Namespace, row: int, kept: int, states: list[int], has_left: bool
 ) -> tuple[list[int], int]:

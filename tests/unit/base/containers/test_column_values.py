@@ -5,7 +5,8 @@ from random import Random
 
 import pytest
 
-from hdfsd.base.containers.column_values import are_alike, divided, values_at
+from hdfsd.base.containers.column_values import divided, values_at
+from hdfsd.compat.functions import are_alike
 
 
 @pytest.mark.parametrize("count", [0, 1, 63, 64, 500])
