@@ -10,7 +10,7 @@ DatanodeAdminManager and DatanodeAdminDefaultMonitor.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 
@@ -20,15 +20,16 @@ from hdfsd.base.errors import DisallowedDatanode
 from hdfsd.base.ids import BlockId, InodeId
 from hdfsd.base.priorities import steps_while
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
-from hdfsd.blocks.columns.table import Numbers
+from hdfsd.blocks.columns.table import Numbers, by_rule
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, describe
 from hdfsd.blocks.events import NODE_WAITS, SERVICE_CHANGED
 from hdfsd.blocks.host_lists import HostLists
 from hdfsd.blocks.repair.needed_copies import BADLY_DISTRIBUTED
 from hdfsd.blocks.repair.redundancy import MAINTENANCE, Redundancy, cost_of
 from hdfsd.blocks.repair.removals import ReplicaCounts
-from hdfsd.blocks.repair.verdicts import NO_QUEUE, Verdicts
+from hdfsd.blocks.repair.verdicts import Verdicts
 from hdfsd.blocks.rowset import RowSet
+from hdfsd.blocks.striped.census import unit_holds_back
 from hdfsd.blocks.topology.racks import DEFAULT_RACK
 from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.config.sizes import Sizes
@@ -269,16 +270,17 @@ class Decommission:
 
     def _check_decided(self, node: DataNode, verdicts: Verdicts, leaving: Leaving) -> list[BlockId]:
         """Works like `_check_block` for many rows, and returns the blocks that it can't decide."""
-        table, settings = self._redundancy.table, self._settings
-        rows, live, is_unit = verdicts.rows, verdicts.live, verdicts.is_striped
+        table, rows, is_unit = self._redundancy.table, verdicts.rows, verdicts.is_striped
         is_decided = verdicts.is_decided & (is_unit | (verdicts.queue != BADLY_DISTRIBUTED))
-        unit_lacks = (live == 0) & table.are_stored(rows)
-        if node.admin_state == _States.ENTERING_MAINTENANCE:
-            unit_lacks &= ~verdicts.is_readable
-            lacks = (live < table.replications(rows)) & (live < settings.maintenance_min)
-        else:
-            lacks = (verdicts.queue != NO_QUEUE) & (live < settings.default_replication)
-        lacks, ids = np.where(is_unit, unit_lacks, lacks) & is_decided, table.ids(rows)
+        returns = node.admin_state == _States.ENTERING_MAINTENANCE
+        lacks, ids = np.zeros(len(rows), np.bool_), table.ids(rows)
+        if (chosen := is_decided & ~is_unit).any():
+            rule = partial(self._block_holds_back, returns=returns, is_misplaced=lambda: False)
+            counts = verdicts.live, table.replications(rows), verdicts.wanted
+            lacks |= chosen & (by_rule(rule, *counts) != 0)
+        if (chosen := is_decided & table.are_stored(rows)).any():
+            rule = partial(unit_holds_back, returns=returns)
+            lacks |= chosen & (by_rule(rule, verdicts.live, verdicts.is_readable) != 0)
         leaving.blocks += ids[lacks].tolist()
         leaving.without_others += int(np.count_nonzero(lacks & ~verdicts.is_readable))
         return list(ids[~is_decided].tolist())
@@ -375,17 +377,34 @@ class Decommission:
     def _lacks_copies(self, node: DataNode, row: int, counts: ReplicaCounts) -> bool:
         """Returns whether a block has too few other replicas for the node to leave
         (DatanodeAdminManager.isSufficient)."""
-        live, replication = counts.live, self._blocks.replication(row)
         if not self._blocks.is_complete(row):
             return self._staying_writers(row) < self._settings.replication_min
         returns = node.admin_state == _States.ENTERING_MAINTENANCE
         if self._blocks.is_unit(row):
             return self._redundancy.groups.holds_back(row, returns=returns)
+        return self._block_holds_back(
+            counts.live,
+            self._blocks.replication(row),
+            self._redundancy.wanted(row, counts),
+            returns=returns,
+            is_misplaced=lambda: self._redundancy.is_misplaced_without(row, node),
+        )
+
+    def _block_holds_back(
+        self,
+        live: int,
+        replication: int,
+        wanted: int,
+        *,
+        returns: bool,
+        is_misplaced: Callable[[], bool],
+    ) -> bool:
+        """Returns whether a complete replicated block keeps a DataNode from leaving service.
+        `is_misplaced` says whether the block would lack a rack or upgrade domain without it."""
         if returns:
             return live < min(replication, self._settings.maintenance_min)
-        wanted = self._redundancy.wanted(row, counts)
         if live >= wanted:
-            return self._redundancy.is_misplaced_without(row, node)
+            return is_misplaced()
         return live < self._settings.default_replication
 
     def _has_enough_units(self, row: int) -> bool:

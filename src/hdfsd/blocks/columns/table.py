@@ -35,6 +35,9 @@ Numbers = NDArray[np.int64]
 Mask = NDArray[np.bool_]
 Keys = Collection[int] | PagedDict[Any]
 
+_KEYS_MAX = 1 << 16
+"""The most possible combinations for which `by_rule` uses a table without sorting them first."""
+
 
 def take(column: array[int] | bytearray, rows: Numbers) -> NDArray[Any]:
     return np.asarray(column).take(rows)
@@ -45,19 +48,34 @@ def packed(rows: Numbers) -> array[int]:
     return array("I", rows.astype(np.uint32).tobytes())
 
 
-def by_rule(rule: Callable[..., Any], *counts: Numbers) -> Numbers:
-    """Returns the result of a rule for each row, given columns with its arguments. The rule is
-    called once for each distinct combination, of which a batch has few."""
-    matrix = np.array(counts)
-    results: list[Any] = []
-    kinds, is_open = np.zeros(matrix.shape[1], np.intp), np.ones(matrix.shape[1], np.bool_)
-    while is_open.any():
-        arguments = matrix[:, is_open.argmax()]
-        is_alike = (matrix == arguments[:, None]).all(0)
-        kinds[is_alike] = len(results)
-        results.append(rule(*arguments.tolist()))
-        is_open &= ~is_alike
-    return np.array(results, np.int64).take(kinds, axis=0)
+def by_rule(rule: Callable[..., Any], *counts: NDArray[Any]) -> Numbers:
+    """Applies a rule to many rows, and calls it once for each distinct combination of arguments.
+
+    The `counts` are non-empty arrays of one shape, with flags or 16-bit numbers. A rule that
+    returns a tuple gives one array for each member. For example, `by_rule(divmod, [7, 9, 7],
+    [2, 2, 2])` makes two calls, and returns `[[3, 4, 3], [1, 1, 1]]`.
+    """
+    matrix = np.array(counts, np.int16).reshape(len(counts), -1)
+    size, key_count = matrix.shape[1], 1
+    keys = np.zeros(size, np.int64)
+    for line, low, high in zip(matrix, matrix.min(1).tolist(), matrix.max(1).tolist()):
+        if low < high:
+            keys *= high - low + 1
+            keys += line
+            keys -= low
+            key_count *= high - low + 1
+        if key_count > _KEYS_MAX:
+            distinct, keys = np.unique(keys, return_inverse=True)
+            key_count = len(distinct)
+    if key_count == 1:
+        result = np.array(rule(*matrix[:, 0].tolist()), np.int64)
+        return result.repeat(size).reshape(result.shape + counts[0].shape)
+    by_key = np.full(key_count, -1)
+    by_key[keys] = np.arange(size)
+    used = (by_key >= 0).nonzero()[0]
+    results = np.array(list(map(rule, *matrix[:, by_key[used]].tolist())), np.int64)
+    by_key[used] = np.arange(len(used))
+    return results.T.take(by_key.take(keys).reshape(counts[0].shape), axis=-1)
 
 
 def among(keys: Numbers, *tables: Keys) -> Mask:
@@ -152,7 +170,8 @@ class BlockTable:
         return (take(self.columns.states, units) & STORED).astype(np.bool_)
 
     def windows(self, size: int) -> Iterator[Numbers]:
-        """Yields the complete blocks and groups among each `size` rows, as they are by then."""
+        """Walks the map in windows of `size` rows, and yields the complete blocks and groups of
+        each. A window is read only when it is due, so the map may change in between."""
         positions, states = self._values.positions, self.columns.states
         for start in range(0, len(states), size):
             part = slice(start, start + size)
@@ -219,7 +238,8 @@ class BlockTable:
         return np.concatenate([slots, further])
 
     def are_unclear(self, rows: Numbers, holders: Numbers) -> Mask:
-        """Returns which rows may have other good replicas than their `holders`."""
+        """Returns the rows whose `holders` may not be exactly their good replicas, because a
+        replica is corrupt or the matrix has no room for all of them."""
         found = among(rows, self.blocks.corrupt)
         if len(holders) == WIDTH + self.blocks.sizes.further_holders:
             found |= holders[-1] != 0
@@ -346,7 +366,7 @@ class BlockTable:
         self.blocks.groups.delete_all(np.sort(keys).tolist())
 
     def _recount(self, rows: Numbers, live: Numbers) -> None:
-        """Updates the flag SAFE of rows with so many good replicas, and that of their groups."""
+        """Updates the flag SAFE of the rows and their groups. `live` counts the good replicas."""
         owners = self.owners(rows)
         for layout, at in self.by_layout(owners):
             some = rows[at]

@@ -1,4 +1,4 @@
-"""Core. Chooses the replica to delete when a block has too many.
+"""Core. Chooses the replica to delete when a block has too many, and says when it can be spared.
 
 Behaviour: Hadoop's BlockPlacementPolicyDefault.chooseReplicasToDelete, except that racks take
 precedence over upgrade domains and storage types (B3).
@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
-from hdfsd.blocks.placement.verdict import may_move, removable, shortfall
+from hdfsd.blocks.placement.verdict import least_needed, may_move, shortfall, worths
 from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.wire.storage_policies import HOT, BlockStoragePolicy
 
@@ -35,7 +35,8 @@ def choose_excess_replica(
     """
     replication = len(replicas) - 1 if replication is None else replication
     nodes = [storage.node for storage in replicas]
-    spare_nodes = removable(rules, nodes, replication)
+    ratings = worths(rules, nodes, replication)
+    spare_nodes = least_needed(nodes, ratings)
     spare = [storage for storage in replicas if storage.node in spare_nodes]
     surplus_types = policy.surplus_types(replication, (s.storage_type for s in replicas))
     spare = [storage for storage in spare if storage.storage_type in surplus_types] or spare
@@ -49,8 +50,23 @@ def choose_excess_replica(
                 rules, nodes, storage.node, added, replication=replication, racks=racks
             ):
                 return storage
-    locations = [node.location for node in nodes]
-    return min(spare, key=lambda s: (locations.count(s.node.location) == 1, s.remaining))
+    return min(spare, key=lambda storage: (ratings[replicas.index(storage)], storage.remaining))
+
+
+def is_confirmed(storage: Storage, datanodes: DataNodeRegistry, *, leaving: bool) -> bool:
+    """Returns whether a good replica on this storage can justify the deletion of another (P5).
+    With `leaving`, a DataNode that is leaving the cluster counts too."""
+    return (
+        not storage.failed  # Its replicas stay in the map until a round removes them.
+        and (leaving or storage.node.in_service)
+        and not datanodes.is_silent(storage.node)
+    )
+
+
+def can_spare(replication: int, others: int, racks_short_after: int, racks_short_now: int) -> bool:
+    """Returns whether a block with so many other confirmed replicas can spare a good one (P5, B3).
+    The last two arguments count the racks that the block lacks without and with that replica."""
+    return others >= replication and racks_short_after == racks_short_now
 
 
 def _is_safe_move(

@@ -41,13 +41,22 @@ def shortfall(
 ) -> tuple[int, int]:
     """Returns how many more racks and upgrade domains the replicas belong in. `racks` is the number
     of racks in the cluster."""
+    used_racks = len({place.location for place in places}) if racks > 1 else 0
+    used_domains = len({place.domain for place in places}) if policy.upgrade_domains else 0
+    return shortfall_of(policy, racks, replication, used_racks, used_domains)
+
+
+def shortfall_of(
+    policy: PlacementPolicy, racks: int, replication: int, used_racks: int, used_domains: int
+) -> tuple[int, int]:
+    """Returns the `shortfall` of a block that is in so many racks and upgrade domains. Callers may
+    pass 0 for the racks in a cluster with only one, and for domains that the policy ignores."""
     lacking_racks = lacking_domains = 0
     if racks > 1:
         wanted = min(replication, racks if policy.spreads_racks else 2)
-        lacking_racks = max(0, wanted - len({place.location for place in places}))
+        lacking_racks = max(0, wanted - used_racks)
     if policy.upgrade_domains:
-        wanted = min(replication, policy.upgrade_domains)
-        lacking_domains = max(0, wanted - len({place.domain for place in places}))
+        lacking_domains = max(0, min(replication, policy.upgrade_domains) - used_domains)
     return lacking_racks, lacking_domains
 
 
@@ -90,18 +99,42 @@ def _keeps_groups(groups: list[str], source: str, target: str) -> bool:
     return source == target or target not in groups or groups.count(source) > 1
 
 
-def removable(policy: PlacementPolicy, places: Sequence[L], replication: int) -> list[L]:
-    """Returns the places of which one may lose its replica. The block stays in all of its racks,
-    unless it is in more racks than `replication` (B3). If possible it keeps its upgrade domains
-    too."""
-    spare = list(places)
+class Worth(NamedTuple):
+    """The reasons to keep a replica, with the strongest first. The least worth is deleted."""
+
+    keeps_needed_rack: bool
+    keeps_domain: bool
+    keeps_rack: bool
+    """This reason only breaks ties, so storage types, silence and moves take precedence."""
+
+
+def worth_of(replication: int, used_racks: int, in_rack: int, in_domain: int) -> Worth:
+    """Rates a replica whose rack and upgrade domain hold so many of the block's replicas, itself
+    included. `in_domain` is 0 if the policy ignores domains. A block stays in all of its racks,
+    unless it is in more racks than `replication` (B3)."""
+    return Worth(in_rack == 1 and used_racks <= replication, in_domain == 1, in_rack == 1)
+
+
+def worths(policy: PlacementPolicy, places: Sequence[Located], replication: int) -> list[Worth]:
+    """Rates the replica in each place."""
     racks = [place.location for place in places]
-    if len(set(racks)) <= replication:
-        spare = [place for place in spare if racks.count(place.location) > 1] or spare
-    if policy.upgrade_domains:
-        domains = [place.domain for place in places]
-        spare = [place for place in spare if domains.count(place.domain) > 1] or spare
-    return spare
+    domains = [place.domain for place in places] if policy.upgrade_domains else []
+    used_racks = len(set(racks))
+    return [
+        worth_of(replication, used_racks, racks.count(one.location), domains.count(one.domain))
+        for one in places
+    ]
+
+
+def removable(policy: PlacementPolicy, places: Sequence[L], replication: int) -> list[L]:
+    """Returns the places of which one may lose its replica."""
+    return least_needed(places, worths(policy, places, replication))
+
+
+def least_needed(places: Sequence[L], ratings: Sequence[Worth]) -> list[L]:
+    """Returns the places with the lowest rating, without breaking ties."""
+    least = min(ratings, default=())[:-1]
+    return [place for place, worth in zip(places, ratings) if worth[:-1] == least]
 
 
 def is_repair(

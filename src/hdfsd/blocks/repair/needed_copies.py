@@ -6,6 +6,7 @@ queues of blocks.striped.repairs, which the counts here include.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from itertools import chain, islice
 
 from hdfsd.base.ids import BlockId
@@ -42,6 +43,16 @@ def priority(live: int, replication: int, leaving: int = 0) -> int:
     if live == 1:
         return HIGHEST
     return VERY_LOW if live * 3 < replication else LOW
+
+
+def need_of(
+    live: int, awaited: int, leaving: int, wanted: int, is_misplaced: Callable[[], bool]
+) -> tuple[int | None, bool]:
+    """Returns the queue of a complete block with so many replicas, or None, and whether the block
+    is endangered. `is_misplaced` is costly, and is called only if the result depends on it."""
+    if live + awaited < wanted:
+        return priority(live, wanted, leaving), is_endangered(live, wanted, leaving)
+    return BADLY_DISTRIBUTED if not awaited and is_misplaced() else None, False
 
 
 class NeededCopies:

@@ -33,15 +33,7 @@ from hdfsd.blocks.placement.verdict import shortfall
 from hdfsd.blocks.repair.copy_orders import CopyOrders
 from hdfsd.blocks.repair.deferred_rows import DeferredRows
 from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
-from hdfsd.blocks.repair.needed_copies import (
-    BADLY_DISTRIBUTED,
-    HIGHEST,
-    LOST,
-    NeededCopies,
-    is_endangered,
-    priority,
-    wanted_replicas,
-)
+from hdfsd.blocks.repair.needed_copies import HIGHEST, LOST, NeededCopies, need_of, wanted_replicas
 from hdfsd.blocks.repair.pending_copies import PendingCopies
 from hdfsd.blocks.repair.removals import Removals, ReplicaCounts
 from hdfsd.blocks.repair.surplus import Surplus
@@ -279,15 +271,14 @@ class Redundancy:
             if self.groups.requeue(group) is Urgency.HIGHEST:
                 self.copies.endangered.add(group)
             return counts
-        awaited = self.awaited(block_id)
-        replication = self.wanted(row, counts)
         queue = None
-        if counts.live + len(awaited) < replication and self._blocks.is_complete(row):
-            queue = priority(counts.live, replication, counts.leaving)
-            if is_endangered(counts.live, replication, counts.leaving):
+        if self._blocks.is_complete(row):
+            awaited, wanted = len(self.awaited(block_id)), self.wanted(row, counts)
+            queue, is_endangered = need_of(
+                counts.live, awaited, counts.leaving, wanted, lambda: self.is_misplaced(row)
+            )
+            if is_endangered:
                 self.copies.endangered.add(row)
-        elif not awaited and self.is_misplaced(row):
-            queue = BADLY_DISTRIBUTED
         if (before := self.needed.queue_at(row)) != queue:
             if queue in LOST and before not in LOST:
                 inode_id = self._blocks.inode_id(row)

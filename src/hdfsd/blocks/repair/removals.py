@@ -35,7 +35,7 @@ from hdfsd.blocks.packed_deletions import (
     pack,
     unpack,
 )
-from hdfsd.blocks.placement.excess import choose_excess_replica
+from hdfsd.blocks.placement.excess import can_spare, choose_excess_replica, is_confirmed
 from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
 from hdfsd.blocks.repair.surplus import Surplus
 from hdfsd.blocks.striped.repairs import GroupRepairs
@@ -473,12 +473,9 @@ class Removals:
     def _can_replace(self, row: int, others: list[DataNode], node: DataNode) -> bool:
         """Returns whether the other nodes are enough, and in enough racks, without this one (B3).
         Racks may have changed since its replica was chosen."""
-        if len(others) < self._blocks.replication(row):
-            return False
-        return (
-            self._ledger.shortfall(row, others)[0]
-            == self._ledger.shortfall(row, [*others, node])[0]
-        )
+        after = self._ledger.shortfall(row, others)[0]
+        now = self._ledger.shortfall(row, [*others, node])[0]
+        return can_spare(self._blocks.replication(row), len(others), after, now)
 
     def _good_replica(self, row: int, node: DataNode, gen_stamp: GenStamp) -> Storage | None:
         if self._blocks.gen_stamp(row) != gen_stamp:
@@ -496,11 +493,9 @@ class Removals:
             storage.node
             for storage in self._blocks.holders(row)
             if storage.node is not node
-            and not storage.failed  # Its replicas stay in the map until a round removes them.
-            and (leaving or storage.node.in_service)
             and storage.index not in excess
             and not self._blocks.is_corrupt(row, storage)
-            and not self._datanodes.is_silent(storage.node)
+            and is_confirmed(storage, self._datanodes, leaving=leaving)
         ]
 
 

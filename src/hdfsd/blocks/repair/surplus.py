@@ -1,8 +1,8 @@
 """Core. Chooses the surplus replicas of many blocks at once, and checks that they may be deleted.
 
-The results equal those of the rules for one row, in placement.excess, striped.spread and
-repair.removals. Those rules still decide if a row's storages differ in type, or if one of them is
-stale, silent or out of service.
+This module only counts. The rules in blocks.placement and striped.spread rate each replica and
+allow each deletion, once for each combination of counts. A row is left to repair.removals if its
+storages differ in type, or if one of them is stale, silent or out of service.
 """
 
 from __future__ import annotations
@@ -12,10 +12,13 @@ from collections.abc import Iterator
 import numpy as np
 
 from hdfsd.base.errors import ensure
-from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers
+from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, by_rule
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.packed_deletions import Records
-from hdfsd.blocks.repair.verdicts import Judge, different
+from hdfsd.blocks.placement.excess import can_spare, is_confirmed
+from hdfsd.blocks.placement.verdict import shortfall_of, worth_of
+from hdfsd.blocks.repair.verdicts import Judge, count_true, different
+from hdfsd.blocks.striped.spread import worth_of_copy
 from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.erasure.layout import Layout
 
@@ -58,11 +61,12 @@ class Surplus:
         while len(rows):
             wanted, nodes = table.replications(rows), table.node_numbers(holders)
             racks = judge.racks(nodes)
-            rack_count, is_alone = different(racks), _are_single(racks)
-            keys = [is_alone & (rack_count <= wanted)]
+            rack_count, in_rack = different(racks), _occurrences(racks)
+            in_domain = np.zeros_like(in_rack)
             if self._settings.placement.upgrade_domains:
-                keys.append(_are_single(judge.domains(nodes)))
-            chosen = self._least(holders, *keys, is_alone), np.arange(len(rows))
+                in_domain = _occurrences(judge.domains(nodes))
+            worth = by_rule(worth_of, *np.broadcast_arrays(wanted, rack_count, in_rack, in_domain))
+            chosen = self._least(holders, worth), np.arange(len(rows))
             slots = holders[chosen]
             holders[chosen] = racks[chosen] = 0
             keeps_racks = different(racks) >= np.minimum(rack_count, wanted)
@@ -73,31 +77,32 @@ class Surplus:
 
     def _of_units(self, rows: Numbers, holders: Numbers, layout: Layout) -> tuple[Numbers, Numbers]:
         """Chooses one of the two copies of each unit. No other unit of its group has several."""
-        table, judge, rules = self._table, self._judge, self._settings.ec_placement
+        table, judge = self._table, self._judge
         ensure("B4", bool(holders[1].all()), "a unit has no second copy")
         units, holders = table.units(table.owners(rows), layout), holders[:2]
         is_stored = table.are_stored(units)
         others = judge.staying(units.ravel()).max(0).reshape(units.shape)
         others *= is_stored & (units != rows)
-        nodes, faults = table.node_numbers(holders), []
-        for kept in nodes[::-1]:
-            places = np.vstack([others, kept])
-            racks, domains = judge.shortfall(rules, places, is_stored.sum(0))
-            faults.append(racks + domains - different(places))
-        neighbours = (judge.racks(nodes)[:, None] == judge.racks(others)).sum(1)
-        levels = self._least(holders, np.array(faults), -neighbours)
+        nodes, stored = table.node_numbers(holders), count_true(is_stored)
+        faults = [judge.faults(np.vstack([others, kept]), stored) for kept in nodes[::-1]]
+        in_rack = count_true(judge.racks(others)[:, None] == judge.racks(nodes))
+        levels = self._least(holders, by_rule(worth_of_copy, np.array(faults), in_rack))
         return rows, holders[levels, np.arange(len(rows))]
 
-    def _least(self, holders: Numbers, *keys: Numbers | Mask) -> Numbers:
-        """Finds the holder in each column that has the lowest keys, then the least free space."""
+    def _least(self, holders: Numbers, worth: Numbers) -> Numbers:
+        """Finds the holder in each column that has the least worth, then the least free space.
+        `worth` has one matrix for each member of the rule's tuple."""
         space = self._table.of_storages(holders, lambda one: min(one.remaining, -_NEVER), 0)
-        levels: Numbers = np.lexsort((space, *reversed(keys), holders == 0), axis=0)[0]
+        is_least = holders != 0
+        for key in (*worth, space):
+            is_least &= key == np.where(is_least, key, -_NEVER).min(0)
+        levels: Numbers = is_least.argmax(0)
         return levels
 
     def check(self, node: DataNode, rows: Numbers, deletions: Records) -> tuple[Mask, Mask]:
         """Returns two masks of the node's good replicas: those that may be deleted now, and those
         that may be deleted once the other holders have sent another heartbeat (P5, B3)."""
-        table, judge, rules = self._table, self._judge, self._settings.placement
+        table, judge = self._table, self._judge
         holders = table.holders(rows)
         nodes = table.node_numbers(holders)
         is_own = nodes == table.number_of(node)
@@ -105,23 +110,27 @@ class Surplus:
         is_good &= table.stamps(rows) == deletions["stamp"]
         others = judge.without_excess(rows, holders) * ~is_own
         heard_ms = table.of_storages(others, self._heard_ms, _NEVER)
-        wanted = table.replications(rows)
-        heard, running = heard_ms > deletions["since_ms"], heard_ms > _NEVER
-        cases = np.hstack(
-            [nodes * one for one in (heard, running, heard | is_own, running | is_own)]
-        )
-        after, before = judge.shortfall(rules, cases, np.tile(wanted, 4))[0].reshape(2, 2, -1)
-        now, later = is_good & (after == before)
-        return now & (heard.sum(0) >= wanted), later & (running.sum(0) >= wanted)
+        # Each row is judged twice: by the holders heard since the decision, and by all that run.
+        counted = np.hstack([heard_ms > deletions["since_ms"], heard_ms > _NEVER])
+        racks, own = np.hstack([judge.racks(nodes)] * 2), np.hstack([is_own] * 2)
+        used_racks = different(racks * counted), different(racks * (counted | own))
+        wanted = np.hstack([table.replications(rows)] * 2)
+        is_spare = by_rule(self._can_spare, wanted, count_true(counted), *used_racks) != 0
+        now, later = is_good & is_spare.reshape(2, -1)
+        return now, later
+
+    def _can_spare(self, replication: int, others: int, *used_racks: int) -> bool:
+        """Asks `can_spare`, given the block's numbers of racks without and with the replica."""
+        policy, racks = self._settings.placement, self._datanodes.index.rack_count
+        after, now = (shortfall_of(policy, racks, replication, used, 0)[0] for used in used_racks)
+        return can_spare(replication, others, after, now)
 
     def _heard_ms(self, storage: Storage) -> int:
-        node = storage.node
-        if storage.failed or not node.in_service or self._datanodes.is_silent(node):
-            return _NEVER
-        return node.last_update_ms
+        """Returns the time of the last heartbeat, if the storage's replicas count as confirmed."""
+        counts = is_confirmed(storage, self._datanodes, leaving=False)
+        return storage.node.last_update_ms if counts else _NEVER
 
 
-def _are_single(matrix: Numbers) -> Mask:
-    """Returns which values occur only once in their columns."""
-    found: Mask = (matrix[:, None] == matrix).sum(1) == 1
-    return found
+def _occurrences(matrix: Numbers) -> Numbers:
+    """Returns how often each value occurs in its column."""
+    return count_true(matrix[:, None] == matrix)

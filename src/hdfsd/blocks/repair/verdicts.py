@@ -1,8 +1,8 @@
 """Core. Counts the replicas of many blocks, units and groups at once, and finds their queues.
 
-The rules of `Redundancy.requeue` choose the queues, once for each combination of counts. A row is
-left undecided if it is incomplete, or has corrupt, awaited or too many replicas: the rule for a
-single row then has more to do.
+This module only counts. The rules in repair.needed_copies, placement.verdict and blocks.striped
+decide, once for each combination of counts. A row is left undecided if it is incomplete, or has
+corrupt, awaited or too many replicas, because `Redundancy.evaluate` then has more to do.
 """
 
 from __future__ import annotations
@@ -17,9 +17,11 @@ import numpy as np
 from hdfsd.blocks.columns.table import BlockTable, Keys, Mask, Numbers, among, by_rule, packed, take
 from hdfsd.blocks.datanodes import MAINTENANCE, DataNodeRegistry
 from hdfsd.blocks.pacing.waiting_rows import WaitingRows
+from hdfsd.blocks.placement.verdict import shortfall_of
 from hdfsd.blocks.repair import needed_copies as queues
 from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
-from hdfsd.blocks.striped.census import Urgency, urgency_of
+from hdfsd.blocks.striped.census import Urgency, spared_units, urgency_of
+from hdfsd.blocks.striped.spread import faults_of
 from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.erasure.layout import Layout
@@ -29,7 +31,8 @@ _LIVE, _MAINTAINED, _LEAVING = 1, 2, 3
 
 
 class Verdicts:
-    """The findings about some rows. Those of undecided rows have no meaning."""
+    """The findings about a batch, as arrays in the order of `rows`. If a row is not decided, only
+    its `has_surplus` is valid."""
 
     def __init__(self, rows: Numbers, owners: Numbers) -> None:
         self.rows = rows
@@ -40,6 +43,8 @@ class Verdicts:
         """The queue of the block, or the urgency of the group."""
         self.live = np.zeros(len(rows), np.int64)
         """The number of live replicas of the block or unit, and 0 for a group."""
+        self.wanted = np.zeros(len(rows), np.int16)
+        """The number of live replicas that the block should have, and 0 for a unit or group."""
         self.is_readable = np.zeros(len(rows), np.bool_)
         """Whether the DataNodes in service are enough to read the block or the whole group."""
         self.is_endangered = np.zeros(len(rows), np.bool_)
@@ -89,7 +94,7 @@ class Judge:
         awaited: Keys,
         excess: ExcessReplicas,
     ) -> None:
-        """`awaited` has the ids whose replicas are on their way."""
+        """`awaited` contains the ids of the blocks and units that are about to get a replica."""
         self._settings = settings
         self._table = table
         self._datanodes = datanodes
@@ -97,7 +102,8 @@ class Judge:
         self._excess = excess
 
     def verdicts(self, rows: Numbers) -> Verdicts:
-        """Judges rows that are in use. A few rows are all left undecided, which is faster."""
+        """Judges rows that are in use. A small batch is left undecided, because its rows are
+        evaluated faster one by one."""
         found = Verdicts(rows, self._table.owners(rows))
         if len(rows) >= self._settings.sizes.block_columns_from:
             for layout, at in self._table.by_layout(found.owners):
@@ -111,28 +117,29 @@ class Judge:
         return found
 
     def _judge_blocks(self, found: Verdicts, at: Numbers) -> None:
-        rows, settings = found.rows[at], self._settings
+        rows = found.rows[at]
         live, maintained, leaving, staying, is_unclear = self._count(rows)
-        replication = self._table.replications(rows).astype(np.int64)
-        is_misplaced = self._fall_short(settings.placement, staying, replication)
-        queue = np.where(is_misplaced, queues.BADLY_DISTRIBUTED, NO_QUEUE)
-        if len(short := np.flatnonzero(live < replication)):
-            counts = (one[short] for one in (live, maintained, leaving, replication))
-            priority, found.is_endangered[at[short]] = by_rule(self._need_of, *counts).T
-            queue[short] = np.where(priority == NO_QUEUE, queue[short], priority)
-        found.queue[at], found.live[at], found.is_readable[at] = queue, live, live > 0
-        found.is_decided[at] = ~is_unclear & (live <= replication)
-        found.has_surplus[at] = ~is_unclear & (live > replication)
+        replication = self._table.replications(rows)
+        used = self.used_places(self._settings.placement, staying)
+        needs = by_rule(self._need_of, live, maintained, leaving, replication, *used)
+        # Most batches have no groups, and a slice is much faster than a list of positions.
+        part = slice(None) if len(at) == len(found.rows) else at
+        found.queue[part], found.is_endangered[part], found.wanted[part] = needs
+        found.live[part], found.is_readable[part] = live, live > 0
+        found.is_decided[part] = ~is_unclear & (live <= replication)
+        found.has_surplus[part] = ~is_unclear & (live > replication)
 
     def _need_of(
-        self, live: int, maintained: int, decommissioned: int, replication: int
-    ) -> tuple[int, bool]:
-        """Returns the queue of a block if it needs copies, and whether it is endangered."""
-        wanted = queues.wanted_replicas(replication, maintained, self._settings.maintenance_min)
-        if live >= wanted:
-            return NO_QUEUE, False
-        leaving = maintained + decommissioned
-        return queues.priority(live, wanted, leaving), queues.is_endangered(live, wanted, leaving)
+        self, live: int, maintained: int, decommissioned: int, replication: int, *used: int
+    ) -> tuple[int, bool, int]:
+        """Returns a block's queue, whether it is endangered, and how many replicas it wants."""
+        settings, racks = self._settings, self._datanodes.index.rack_count
+        wanted = queues.wanted_replicas(replication, maintained, settings.maintenance_min)
+        lacking = shortfall_of(settings.placement, racks, replication, *used)
+        queue, is_endangered = queues.need_of(
+            live, 0, maintained + decommissioned, wanted, lambda: any(lacking)
+        )
+        return NO_QUEUE if queue is None else queue, is_endangered, wanted
 
     def _judge_groups(self, found: Verdicts, at: Numbers, layout: Layout) -> None:
         table, groups = self._table, found.owners[at]
@@ -141,26 +148,24 @@ class Judge:
         copies, maintained, leaving = (each.reshape(units.shape) for each in counts[:3])
         is_stored = table.are_stored(units)
         is_absent = is_stored & (copies == 0)
-        stored, needed = is_stored.sum(0), table.used_data_units(groups, layout)
-        spare = stored - is_absent.sum(0) - needed
+        stored, absent = count_true(is_stored), count_true(is_absent)
+        spare = stored - absent - table.used_data_units(groups, layout)
 
         places = counts.staying.max(0).reshape(units.shape) * is_stored
-        is_misplaced = self._fall_short(self._settings.ec_placement, places, stored)
-        is_misplaced |= different(places) < stored
-        is_misplaced &= (~is_absent | (maintained == 1)).all(0)
+        is_misplaced = (self.faults(places, stored) > 0) & (~is_absent | (maintained == 1)).all(0)
         queue = np.where(is_misplaced, Urgency.MISPLACED, NO_QUEUE)
-        if is_absent.any():
-            is_spared = (maintained > 0) & (leaving == 0) & (spare >= 0)
-            reserve = spare + (is_absent & (maintained + leaving > 0)).sum(0)
-            urgency = by_rule(partial(urgency_of, parity_units=layout.parity_units), spare, reserve)
+        if absent.any():
+            resting = count_true(is_absent & (maintained > 0) & (leaving == 0))
+            reserve = spare + count_true(is_absent & (maintained + leaving > 0))
+            urgency = by_rule(partial(_urgency, layout), absent, resting, spare, reserve)
             found.is_endangered[at] = reserve == 0
-            queue = np.where((is_absent & ~is_spared).any(0), urgency, queue)
+            queue = np.where(urgency == NO_QUEUE, queue, urgency)
 
         found.queue[at], found.is_readable[at], found.is_striped[at] = queue, spare >= 0, True
         of_units = np.flatnonzero(positions := found.rows[at] - groups)
         found.live[at[of_units]] = copies[positions[of_units] - 1, of_units]
         is_clear = ~counts.is_unclear.reshape(units.shape).any(0)
-        doubled = (copies + maintained > 1).sum(0)
+        doubled = count_true(copies + maintained > 1)
         found.is_decided[at] = is_clear & (doubled == 0)
         found.has_surplus[at] = is_clear & (doubled == 1) & (found.live[at] == 2)
 
@@ -192,26 +197,36 @@ class Judge:
         if self._awaited:
             is_unclear |= among(table.ids(rows), self._awaited)
         live, maintained, leaving = (
-            (kinds == kind).sum(0, np.int16) for kind in (_LIVE, _MAINTAINED, _LEAVING)
+            count_true(kinds == kind) for kind in (_LIVE, _MAINTAINED, _LEAVING)
         )
         return _Counts(live, maintained, leaving, nodes * (kinds != _LEAVING), is_unclear)
 
-    def _fall_short(self, policy: PlacementPolicy, nodes: Numbers, replication: Numbers) -> Mask:
-        racks, domains = self.shortfall(policy, nodes, replication)
-        return racks + domains > 0
+    def faults(self, places: Numbers, stored: Numbers) -> Numbers:
+        """Measures how badly groups are spread. `places` is the matrix of their units' DataNodes,
+        and `stored` counts their units that are not empty."""
+        policy, racks = self._settings.ec_placement, self._datanodes.index.rack_count
+
+        def rule(units: int, placed: int, nodes: int, *used: int) -> int:
+            return faults_of(shortfall_of(policy, racks, units, *used), placed, nodes)
+
+        used = self.used_places(policy, places)
+        return by_rule(rule, stored, count_true(places != 0), different(places), *used)
 
     def shortfall(
         self, policy: PlacementPolicy, nodes: Numbers, replication: Numbers
     ) -> tuple[Numbers, Numbers]:
-        """Works like `placement.verdict.shortfall` for each column of DataNodes."""
-        racks = domains = np.zeros(len(replication), np.int64)
-        if (rack_count := self._datanodes.index.rack_count) > 1:
-            wanted = np.minimum(replication, rack_count if policy.spreads_racks else 2)
-            racks = np.maximum(wanted - different(self.racks(nodes)), 0)
-        if policy.upgrade_domains:
-            wanted = np.minimum(replication, policy.upgrade_domains)
-            domains = np.maximum(wanted - different(self.domains(nodes)), 0)
+        """Returns how many racks and upgrade domains each column of DataNodes lacks."""
+        rule = partial(shortfall_of, policy, self._datanodes.index.rack_count)
+        racks, domains = by_rule(rule, replication, *self.used_places(policy, nodes))
         return racks, domains
+
+    def used_places(self, policy: PlacementPolicy, nodes: Numbers) -> tuple[Numbers, Numbers]:
+        """Counts the racks and upgrade domains in each column of DataNodes, for `shortfall_of`."""
+        uncounted: Numbers = np.zeros(nodes.shape[1], np.int64)
+        return (
+            different(self.racks(nodes)) if self._datanodes.index.rack_count > 1 else uncounted,
+            different(self.domains(nodes)) if policy.upgrade_domains else uncounted,
+        )
 
     def racks(self, nodes: Numbers) -> Numbers:
         return _numbered([node.location for node in self._table.nodes]).take(nodes)
@@ -220,10 +235,19 @@ class Judge:
         return _numbered([node.domain for node in self._table.nodes]).take(nodes)
 
 
+def _urgency(
+    layout: Layout, absent: int, resting: int, spare_live: int, spare_readable: int
+) -> int:
+    """Returns the queue of a group in which `absent` units have no live copy."""
+    if absent == spared_units(resting, spare_live):
+        return NO_QUEUE
+    return urgency_of(spare_live, spare_readable, layout.parity_units)
+
+
 def _numbered(names: list[str]) -> Numbers:
     """Returns 0, followed by a positive number for each name. Equal names get equal numbers."""
     numbers = dict(zip(names, range(1, len(names) + 1)))
-    return np.array([0, *map(numbers.__getitem__, names)])
+    return np.array([0, *map(numbers.__getitem__, names)], np.int32)
 
 
 def different(matrix: Numbers) -> Numbers:
@@ -231,5 +255,10 @@ def different(matrix: Numbers) -> Numbers:
     is_first = matrix != 0
     for distance in range(1, len(matrix)):
         is_first[distance:] &= matrix[distance:] != matrix[:-distance]
-    counts: Numbers = is_first.sum(0)
+    return count_true(is_first)
+
+
+def count_true(matrix: Mask) -> Numbers:
+    """Counts the true values in each column. A narrow sum is several times faster."""
+    counts: Numbers = matrix.sum(0, np.int16)
     return counts

@@ -91,9 +91,9 @@ class Census:
         group could not be read without them."""
         absent = [unit for unit in self.units if not (unit.live or unit.coming)]
         resting = [unit for unit in absent if unit.maintained and not unit.leaving]
-        short = self.needed - (len(self.units) - len(absent))
+        count = spared_units(len(resting), len(self.units) - len(absent) - self.needed)
         resting.sort(key=lambda unit: not unit.maintained[0].node.alive)
-        spared = {unit.index for unit in resting[max(0, short) :]}
+        spared = {unit.index for unit in resting[len(resting) - count :]}
         return [unit for unit in absent if unit.index not in spared]
 
     def urgency(self) -> Urgency | None:
@@ -101,6 +101,18 @@ class Census:
         if not self.lacking():
             return None
         return urgency_of(self.live - self.needed, self.readable - self.needed, self.parity_units)
+
+
+def spared_units(resting: int, spare: int) -> int:
+    """Returns how many of the `resting` units, which exist only on DataNodes in maintenance, need
+    no copy. `spare` is the number of live or awaited units minus those needed to read the group."""
+    return max(0, resting + min(0, spare))
+
+
+def unit_holds_back(live_copies: int, is_readable: bool, *, returns: bool) -> bool:
+    """Returns whether a unit that is not empty keeps its DataNode from leaving service. A DataNode
+    that `returns` may go as soon as the group is readable from the DataNodes in service."""
+    return not live_copies and not (returns and is_readable)
 
 
 def urgency_of(spare_live: int, spare_readable: int, parity_units: int) -> Urgency:

@@ -29,7 +29,7 @@ from hdfsd.blocks.pacing.grants import MISSES_MAX, Grant
 from hdfsd.blocks.pacing.waiting_rows import WaitingRows
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.blocks.rowset import RowSet
-from hdfsd.blocks.striped.census import Census, Orders, Unit, Urgency, take_census
+from hdfsd.blocks.striped.census import Census, Orders, Unit, Urgency, take_census, unit_holds_back
 from hdfsd.blocks.striped.spread import Spread, striped_policy
 from hdfsd.blocks.striped.unfinished import UnfinishedUnits
 from hdfsd.config.replicas.blocks import BlockSettings
@@ -355,11 +355,13 @@ class GroupRepairs:
         return heard >= census.needed
 
     def holds_back(self, row: int, *, returns: bool) -> bool:
-        """Returns whether the unit in this row keeps its DataNode from leaving service. A DataNode
-        that `returns` may go as soon as the group is readable without it."""
+        """Returns whether the unit in this row keeps its DataNode from leaving service."""
         census = self.census(self._blocks.owner(row))
-        is_single = any(unit.row == row and not unit.live for unit in census.units)
-        return is_single and not (returns and census.live >= census.needed)
+        return any(
+            unit_holds_back(len(unit.live), census.live >= census.needed, returns=returns)
+            for unit in census.units
+            if unit.row == row
+        )
 
 
 def _queued_work(node: DataNode) -> int:

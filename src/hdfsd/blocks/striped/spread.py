@@ -21,18 +21,36 @@ def striped_policy(policy: BlockStoragePolicy) -> BlockStoragePolicy:
     return policy if policy in (COLD, ALL_SSD) else HOT
 
 
+def faults_of(lacking: tuple[int, int], placed_units: int, used_nodes: int) -> int:
+    """Measures how badly a group is spread: the lacking racks and upgrade domains, plus the units
+    that would have to move so that no DataNode has two."""
+    return sum(lacking) + placed_units - used_nodes
+
+
+def worth_of_copy(
+    faults_without: int,
+    units_in_rack: int,
+    *,
+    has_wanted_type: bool = True,
+    is_silent: bool = False,
+    is_moved: bool = False,
+) -> tuple[int, ...]:
+    """Rates one of several copies of a unit, given the group's faults without that copy and the
+    other units in its rack. The copy with the least worth is deleted."""
+    return faults_without, has_wanted_type, not is_silent, not is_moved, -units_in_rack
+
+
 @dataclass(frozen=True, slots=True)
 class Spread:
-    """The places of one group in a cluster with so many racks."""
+    """The places of one group. `racks` is the number of racks in the cluster."""
 
     census: Census
     rules: PlacementPolicy
     racks: int
 
     def _faults(self, places: Sequence[DataNode]) -> int:
-        """Counts the lacking racks and upgrade domains, and the units that share a DataNode."""
         lacking = shortfall(self.rules, places, len(self.census.units), self.racks)
-        return sum(lacking) + len(places) - len(set(places))
+        return faults_of(lacking, len(places), len(set(places)))
 
     def _without(self, row: int) -> list[DataNode]:
         return [u.staying[0].node for u in self.census.units if u.staying and u.row != row]
@@ -75,13 +93,13 @@ class Spread:
 
         def worth(copy: Storage) -> tuple[int, ...]:
             node = copy.node
-            return (
+            rating = worth_of_copy(
                 min(self._faults([*others, kept.node]) for kept in copies if kept is not copy),
-                copy.storage_type in policy.storage_types,
-                not is_silent(node),
-                node is not delete_hint,
-                -sum(other.location == node.location for other in others),
-                copy.remaining,
+                sum(other.location == node.location for other in others),
+                has_wanted_type=copy.storage_type in policy.storage_types,
+                is_silent=is_silent(node),
+                is_moved=node is delete_hint,
             )
+            return *rating, copy.remaining
 
         return min(copies, key=worth)

@@ -11,12 +11,11 @@ from hdfsd.blocks import block_columns
 from hdfsd.blocks.block_columns import BlockColumns
 from hdfsd.blocks.blockmap import NO_ROW, SEQUENTIAL_END
 from hdfsd.blocks.manager import BlockManager
+from hdfsd.erasure.layout import UNITS_MAX
 from hdfsd.namespace.state.inode import FILE
 from hdfsd.namespace.state.inode_columns import Integers, blocks_of, indexed_rows, sums
 from hdfsd.namespace.state.settled_files import SettledFiles
 from hdfsd.namespace.state.tree import Namespace
-
-_IDS_OF_GROUP = 16
 
 
 class LoadedBlocks:
@@ -27,7 +26,8 @@ class LoadedBlocks:
         self._is_left = np.asarray(ns.kinds) == FILE
 
     def add_current(self) -> Generator[int, None, list[int]]:
-        """Yields how many inodes are done, and returns the rows of the files that are left."""
+        """Adds the blocks of the files in the current tree, and yields the number of inodes visited
+        so far. Returns the rows of the files whose blocks the caller must add one by one."""
         done, left = 0, []
         for rows in indexed_rows(self._ns):
             if done:
@@ -38,8 +38,8 @@ class LoadedBlocks:
         return left
 
     def add_deleted(self) -> list[int]:
-        """Call this when all current files are added. Returns the rows of the files whose
-        versions are left."""
+        """Adds the blocks of files that exist only in snapshots; call it after all current files
+        are added. Returns the rows of the files whose snapshot versions the caller must add."""
         files = self._files
         deleted = np.flatnonzero(files.is_deleted & files.is_settled)
         for start in range(0, len(deleted), size := self._ns.sizes.batch_rows):
@@ -58,7 +58,7 @@ class LoadedBlocks:
         ids, stamps, lengths = blocks.T
         is_usual = np.where(
             np.repeat(policies, counts),
-            (ids < 0) & (ids % _IDS_OF_GROUP == 0),
+            (ids < 0) & (ids % UNITS_MAX == 0),
             (ids >= FIRST_BLOCK_ID) & (ids < SEQUENTIAL_END),
         )
         fits = sums(is_usual & (stamps >= ns.gen_stamp_v1_limit), counts) == counts
