@@ -23,6 +23,7 @@ from typing import NamedTuple
 from hdfsd.base.containers.id_index import IdIndex
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import FIRST_BLOCK_ID, Block, BlockId, GenStamp, InodeId
+from hdfsd.base.twins import restated_in
 from hdfsd.blocks.block_values import BlockValues
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.blocks.group_layouts import GroupLayouts
@@ -290,6 +291,7 @@ class BlockMap:
         found = 0 if unit_index(block_id) else self.groups.get(group_key(block_id))
         return found - 1 if found else self._others.get(block_id, NO_ROW)
 
+    @restated_in("blocks.columns.table.BlockTable.replica_rows", "reports::compare_replicas")
     def replica_row(self, block_id: int) -> int:
         """Works like `row`, but also finds the units of groups. An old block with a random id may
         lie within a group's range of ids, so an exact match takes precedence."""
@@ -379,6 +381,7 @@ class BlockMap:
                 page[block_id & PAGE_MASK] = row
             start = end
 
+    @restated_in("blocks.columns.table.BlockTable.remove")
     def remove(self, row: int) -> None:
         """Removes the block or group, and all of its replicas."""
         flags = self._states[row]
@@ -513,6 +516,7 @@ class BlockMap:
         """Returns the row of the group if `row` is a unit, and otherwise `row` itself."""
         return row - self._positions[row]
 
+    @restated_in("blocks.block_columns.add_groups")
     def _resize_units(self, row: int) -> None:
         layout, length, stored = self.layouts[row], self._lengths[self._entry(row)], 0
         for index, unit in enumerate(self.unit_rows(row)):
@@ -523,6 +527,7 @@ class BlockMap:
         self._replication[self._entry(row)] = stored
         self._recount(row)
 
+    @restated_in("blocks.columns.table.BlockTable._recount")
     def _flag_unit(self, row: int) -> None:
         is_live = self._states[row] & STORED and self.live_count(row) > 0
         self._states[row] = self._states[row] & ~SAFE | (SAFE if is_live else 0)
@@ -560,6 +565,7 @@ class BlockMap:
     def gen_stamp(self, row: int) -> GenStamp:
         return GenStamp(self._stamps[self._entry(row)])
 
+    @restated_in("blocks.columns.table.BlockTable.lengths", "reports::judge")
     def length(self, row: int) -> int:
         length = self._lengths[self._entry(row)]
         if (position := self._positions[row]) and (layout := self.layout(row - position)):
@@ -640,6 +646,7 @@ class BlockMap:
             count -= len(self.corrupt[row])
         return count
 
+    @restated_in("blocks.columns.table.BlockTable._recount")
     def has_minimum(self, row: int, minimum: int) -> bool:
         """Returns whether a block has `minimum` good replicas. For a group or one of its units,
         returns whether the group is readable: it needs as many different good units as it has
@@ -678,6 +685,7 @@ class BlockMap:
     def holds(self, row: int, storage: Storage) -> bool:
         return row in storage.rows
 
+    @restated_in("blocks.columns.table.BlockTable.add_replicas")
     def add_replica(self, row: int, storage: Storage) -> AddResult:
         """Adds a finalized replica. It replaces one on another storage of the same node."""
         if storage.scan is not None:
@@ -782,6 +790,7 @@ class BlockMap:
         if extra is not None and not extra:
             del self._extra[row]
 
+    @restated_in("blocks.columns.table.BlockTable._recount")
     def _recount(self, row: int) -> None:
         flags = self._states[row]
         if flags & UNIT:

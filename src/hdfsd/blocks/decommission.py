@@ -19,6 +19,7 @@ import numpy as np
 from hdfsd.base.errors import DisallowedDatanode
 from hdfsd.base.ids import BlockId, InodeId
 from hdfsd.base.priorities import steps_while
+from hdfsd.base.twins import restated_in
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
 from hdfsd.blocks.columns.table import Numbers, by_rule
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage, describe
@@ -363,10 +364,11 @@ class Decommission:
             return node.has_reported_since_failover
         return node.has_reported
 
+    @restated_in("blocks.decommission.Decommission._check_decided")
     def _check_block(self, node: DataNode, block_id: BlockId, leaving: Leaving) -> None:
         """Adds the block to `leaving` if it lacks copies."""
         row = self._blocks.replica_row(block_id)
-        if row == NO_ROW:
+        if row == NO_ROW:  # The block was removed during a pause.
             return
         counts = self._redundancy.counts(row)
         if self._lacks_copies(node, row, counts):
@@ -374,6 +376,7 @@ class Decommission:
             leaving.without_others += not (counts.live or self._has_enough_units(row))
             leaving.in_open_files += not self._blocks.is_complete(row)
 
+    @restated_in("blocks.decommission.Decommission._check_decided")
     def _lacks_copies(self, node: DataNode, row: int, counts: ReplicaCounts) -> bool:
         """Returns whether a block has too few other replicas for the node to leave
         (DatanodeAdminManager.isSufficient)."""

@@ -19,6 +19,7 @@ import numpy as np
 from hdfsd.base.errors import UnregisteredNode
 from hdfsd.base.ids import Block, BlockId, GenStamp, is_legacy
 from hdfsd.base.stamp_gaps import StampGap
+from hdfsd.base.twins import restated_in
 from hdfsd.blocks.blockmap import (
     BEING_WRITTEN,
     NO_ROW,
@@ -89,6 +90,7 @@ class Reconciler:
 
     # --- one replica ---------------------------------------------------------------------------
 
+    @restated_in("blocks.reconcile.Reconciler._take_matching")
     def process_replica(
         self, storage: Storage, block: Block, state: int, delete_hint: DataNode | None = None
     ) -> None:
@@ -187,6 +189,7 @@ class Reconciler:
         # still counts as surplus. So it must be deleted too.
         self._redundancy.removals.requeue_deletion(storage, block.block_id)
 
+    @restated_in("blocks.reconcile.Reconciler.remove_deleted")
     def replica_deleted(self, storage: Storage, block: Block) -> None:
         """Call this when a replica has been deleted (incremental report)."""
         row = self._blocks.replica_row(block.block_id)
@@ -289,6 +292,7 @@ class Reconciler:
             ):
                 self.process_replica(storage, block, state)
 
+    @restated_in("blocks.reconcile.Reconciler._take_matching")
     def _must_wait(self, block: Block, row: int) -> bool:
         for gap in self._gaps:
             if block.gen_stamp in gap and not (gap.is_accepted or self.accepts_loss):
@@ -300,6 +304,7 @@ class Reconciler:
         whole = group_id(block.block_id) if block.block_id < 0 else block.block_id
         return whole not in self.without_writer
 
+    @restated_in("blocks.reconcile.Reconciler.remove_deleted")
     def _is_ahead(self, block: Block, row: int) -> bool:
         """Returns whether the replica belongs to an edit that this standby has not applied."""
         if block.gen_stamp > self.gen_stamp_seen:
@@ -315,6 +320,7 @@ class Reconciler:
             return group_id(block.block_id) > self.group_id_seen
         return block.block_id > self.block_id_seen
 
+    @restated_in("blocks.columns.reported.compare", "reports::judge")
     def _corruption(self, row: int, block: Block, state: int) -> CorruptReason | None:
         """Returns why this replica is corrupt, or None (BlockManager.checkReplicaCorrupt)."""
         blocks = self._blocks
@@ -346,6 +352,7 @@ class Reconciler:
             return stored in BEING_WRITTEN
         return state in _WRITING and stored != BlockState.COMPLETE
 
+    @restated_in("blocks.reconcile.Reconciler._take_matching")
     def store(self, row: int, storage: Storage, delete_hint: DataNode | None = None) -> None:
         """Adds a good finalized replica (BlockManager.addStoredBlock)."""
         blocks = self._blocks
@@ -524,6 +531,7 @@ class Reconciler:
         scan.add_all(packed(rows[is_taken]))
         return rows[is_new], ~is_taken
 
+    @restated_in("blocks.columns.reported.compare", "reports::judge")
     def _is_known(self, storage: Storage, scan: Scan, block: Block, state: int) -> bool:
         """Returns whether the map has exactly this replica, and records it in `scan` if so."""
         blocks = self._blocks

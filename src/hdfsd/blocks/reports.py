@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from hdfsd.base.errors import IOFault
+from hdfsd.base.twins import restated_in
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import datanode
 from hdfsd.wire.replica_state import ReplicaState
@@ -33,6 +34,7 @@ def replicas_of(
     return decode_longs(report.blocks, where)
 
 
+@restated_in("blocks.columns.reported._decode", "reports::first_replica")
 def decode_buffers(
     data: bytes, count: int, where: str, *, start: int = 0, seen: int = 0
 ) -> Iterator[Reported]:

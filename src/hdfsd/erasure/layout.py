@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from hdfsd.base.errors import IllegalArgument
 from hdfsd.base.ids import Block, BlockId
+from hdfsd.base.twins import restated_in
 from hdfsd.wire.messages import hdfs
 
 if TYPE_CHECKING:
@@ -59,22 +60,25 @@ class Layout:
     def stripe_bytes(self) -> int:
         return self.data_units * self.cell_bytes
 
-    def unit_bytes(self, group_bytes: Amount, index: int) -> Amount:
+    @restated_in("reports::judge")
+    def unit_bytes(self, group_bytes: Amount, index: Amount | int) -> Amount:
         """Returns the length of a unit. A parity unit is as long as the first data unit."""
         cell, stripe = self.cell_bytes, self.stripe_bytes
-        stripes, before = group_bytes // stripe, index * cell if index < self.data_units else 0
+        stripes, before = group_bytes // stripe, index * cell * (index < self.data_units)
         rest = group_bytes - stripes * stripe - before
         has_full_cell, has_partial_cell = rest >= cell, (rest > 0) & (rest < cell)
-        return (stripes + has_full_cell) * cell + rest * has_partial_cell
+        length: Amount = (stripes + has_full_cell) * cell + rest * has_partial_cell
+        return length
 
     def unit(self, group: Block, index: int) -> Block:
         length = self.unit_bytes(group.num_bytes, index)
         return Block(BlockId(group.block_id + index), length, group.gen_stamp)
 
-    def used_data_units(self, group_bytes: int) -> int:
+    def used_data_units(self, group_bytes: Amount) -> Amount:
         """Returns the number of data units that are not empty. Any so many stored units are enough
         to read the group."""
-        return min(self.data_units, -(-group_bytes // self.cell_bytes))
+        cells = -(-group_bytes // self.cell_bytes)
+        return cells - (cells - self.data_units) * (cells > self.data_units)
 
     def stored_indices(self, group_bytes: int) -> list[int]:
         """Returns the indices of the units that have a replica: empty data units have none."""

@@ -73,7 +73,7 @@ def can_lose_one(control: Control, path: str) -> bool:
         return sum(bool(files_of(control, node, [block])) for node in nodes) > 1
     units = [_unit(block, index) for index in coding.stored_indices(block.numBytes)]
     stored = sum(any(files_of(control, node, [unit]) for node in nodes) for unit in units)
-    return stored > coding.used_data_units(block.numBytes)
+    return stored > coding.used_data_units(int(block.numBytes))
 
 
 def describe(control: Control, kind: Kind, daemon_id: str, path: str, index: int) -> FaultRecord:

@@ -48,12 +48,12 @@ def packed(rows: Numbers) -> array[int]:
     return array("I", rows.astype(np.uint32).tobytes())
 
 
-def by_rule(rule: Callable[..., Any], *counts: NDArray[Any]) -> Numbers:
+def by_rule(rule: Callable[..., Any], *counts: NDArray[Any]) -> NDArray[Any]:
     """Applies a rule to many rows, and calls it once for each distinct combination of arguments.
 
-    The `counts` are non-empty arrays of one shape, with flags or 16-bit numbers. A rule that
-    returns a tuple gives one array for each member. For example, `by_rule(divmod, [7, 9, 7],
-    [2, 2, 2])` makes two calls, and returns `[[3, 4, 3], [1, 1, 1]]`.
+    The `counts` are non-empty arrays of one shape. They and the results must fit into 16 bits.
+    A rule that returns a tuple gives one array for each member. For example, `divmod` with the
+    counts [7, 9, 7] and [2, 2, 2] is called twice, and gives [[3, 4, 3], [1, 1, 1]].
     """
     matrix = np.array(counts, np.int16).reshape(len(counts), -1)
     size, key_count = matrix.shape[1], 1
@@ -68,12 +68,12 @@ def by_rule(rule: Callable[..., Any], *counts: NDArray[Any]) -> Numbers:
             distinct, keys = np.unique(keys, return_inverse=True)
             key_count = len(distinct)
     if key_count == 1:
-        result = np.array(rule(*matrix[:, 0].tolist()), np.int64)
+        result = np.array(rule(*matrix[:, 0].tolist()), np.int16)
         return result.repeat(size).reshape(result.shape + counts[0].shape)
     by_key = np.full(key_count, -1)
     by_key[keys] = np.arange(size)
     used = (by_key >= 0).nonzero()[0]
-    results = np.array(list(map(rule, *matrix[:, by_key[used]].tolist())), np.int64)
+    results = np.array(list(map(rule, *matrix[:, by_key[used]].tolist())), np.int16)
     by_key[used] = np.arange(len(used))
     return results.T.take(by_key.take(keys).reshape(counts[0].shape), axis=-1)
 
@@ -99,11 +99,8 @@ def runs(keys: Numbers) -> Iterator[tuple[int, slice]]:
 
 
 def unit_lengths(layout: Layout, lengths: Numbers, indices: Numbers | int) -> Numbers:
-    """Works like `Layout.unit_bytes` for the lengths of many groups."""
-    stripes, rest = np.divmod(lengths, layout.stripe_bytes)
-    before = np.int64(layout.cell_bytes) * indices * (indices < layout.data_units)
-    found: Numbers = stripes * layout.cell_bytes + np.clip(rest - before, 0, layout.cell_bytes)
-    return found
+    """Returns the lengths of many units. The indices are widened, because the map stores bytes."""
+    return layout.unit_bytes(lengths, np.asarray(indices, np.int64))
 
 
 def _find(index: IdIndex, keys: Numbers) -> Numbers:
@@ -217,8 +214,8 @@ class BlockTable:
         return groups + np.arange(1, layout.units + 1)[:, None]
 
     def used_data_units(self, groups: Numbers, layout: Layout) -> Numbers:
-        cells: Numbers = -(-take(self._values.lengths, self._entries(groups)) // layout.cell_bytes)
-        return np.minimum(cells, layout.data_units)
+        lengths: Numbers = take(self._values.lengths, self._entries(groups))
+        return layout.used_data_units(lengths)
 
     def _slots(self, rows: Numbers) -> Numbers:
         found = np.asarray(self.columns.slots).reshape(-1, WIDTH).take(rows, axis=0)

@@ -10,6 +10,7 @@ from typing import NamedTuple
 import numpy as np
 
 from hdfsd.base.ids import FIRST_BLOCK_ID, Block, BlockId, GenStamp, InodeId, is_legacy
+from hdfsd.base.twins import restated_in
 from hdfsd.blocks.blockmap import (
     NO_ROW,
     SEQUENTIAL_END,
@@ -67,6 +68,7 @@ class BlockEdits:
         self.on_unowned: Callable[[], None] = lambda: None
         """This function is called when an edit has left blocks in `unowned`."""
 
+    @restated_in("blocks.block_columns.add", "blocks.block_columns.add_groups")
     def add_block(
         self,
         inode_id: InodeId,
@@ -282,6 +284,7 @@ class BlockEdits:
             self._delete_replicas(part)
         self._blocks.remove(row)
 
+    @restated_in("blocks.manager_parts.edits.BlockEdits._remove_together")
     def _delete_replicas(self, row: int) -> None:
         """Orders the deletion of all known replicas of a block, also unfinished and outdated ones
         (P22). A queue keeps only the last generation stamp for each block, so the most recent

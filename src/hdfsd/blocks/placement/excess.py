@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from hdfsd.base.twins import restated_in
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.placement.verdict import least_needed, may_move, shortfall, worths
 from hdfsd.config.replicas.placement import PlacementPolicy
@@ -16,6 +17,7 @@ from hdfsd.wire.storage_policies import HOT, BlockStoragePolicy
 _DEFAULT_RULES = PlacementPolicy()
 
 
+@restated_in("blocks.repair.surplus.Surplus._of_blocks")
 def choose_excess_replica(
     replicas: Sequence[Storage],
     datanodes: DataNodeRegistry,

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import NamedTuple, Protocol, TypeVar
 
+from hdfsd.base.twins import restated_in
 from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.wire.messages import hdfs
 
@@ -36,6 +37,7 @@ def place_of(info: hdfs.DatanodeInfoProto) -> Place:
     return Place(info.location, info.upgradeDomain or f"{info.id.ipAddr}:{info.id.xferPort}")
 
 
+@restated_in("blocks.repair.verdicts.Judge._used_places")
 def shortfall(
     policy: PlacementPolicy, places: Collection[Located], replication: int, racks: int
 ) -> tuple[int, int]:
@@ -115,6 +117,7 @@ def worth_of(replication: int, used_racks: int, in_rack: int, in_domain: int) ->
     return Worth(in_rack == 1 and used_racks <= replication, in_domain == 1, in_rack == 1)
 
 
+@restated_in("blocks.repair.surplus.Surplus._of_blocks")
 def worths(policy: PlacementPolicy, places: Sequence[Located], replication: int) -> list[Worth]:
     """Rates the replica in each place."""
     racks = [place.location for place in places]

@@ -22,6 +22,7 @@ from itertools import compress, islice
 import numpy as np
 
 from hdfsd.base.ids import Block, BlockId
+from hdfsd.base.twins import restated_in
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap, CorruptMark, CorruptReason
 from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, packed
 from hdfsd.blocks.datanodes import MAINTENANCE as MAINTENANCE
@@ -91,6 +92,7 @@ class Redundancy:
         """Counts the units of the group in this row."""
         return self.groups.census(row)
 
+    @restated_in("blocks.repair.verdicts.Judge._count")
     def counts(self, row: int) -> ReplicaCounts:
         counts = ReplicaCounts()
         excess = self.excess.by_block.get(self._blocks.block_id(row)) or ()
@@ -109,6 +111,7 @@ class Redundancy:
             counts.stale += storage.contents_stale
         return counts
 
+    @restated_in("blocks.repair.verdicts.Judge._need_of")
     def wanted(self, row: int, counts: ReplicaCounts) -> int:
         """Returns how many live replicas the block should have."""
         replication = self._blocks.replication(row)
@@ -166,6 +169,7 @@ class Redundancy:
                 found |= np.isin(rows, waiting.rows.among(packed(rows)))
         return found
 
+    @restated_in("blocks.repair.redundancy.Redundancy.settle")
     def evaluate(
         self, row: int, delete_hint: DataNode | None = None, added: DataNode | None = None
     ) -> None:
@@ -263,6 +267,7 @@ class Redundancy:
 
     # --- too few -------------------------------------------------------------------------------
 
+    @restated_in("blocks.repair.verdicts.Judge._judge_blocks")
     def requeue(self, row: int) -> ReplicaCounts:
         """Puts the block into the queue that it belongs to, if any."""
         counts = self.counts(row)
@@ -324,6 +329,7 @@ class Redundancy:
 
     # --- misplaced -----------------------------------------------------------------------------
 
+    @restated_in("blocks.repair.verdicts.Judge._count")
     def staying(self, row: int) -> list[Storage]:
         """Returns the storages with a good replica that is neither surplus nor decommissioned."""
         excess = self.excess.by_block.get(self._blocks.block_id(row)) or ()
@@ -340,6 +346,7 @@ class Redundancy:
         racks = self._datanodes.index.rack_count
         return shortfall(self._settings.placement, nodes, self._blocks.replication(row), racks)
 
+    @restated_in("blocks.repair.verdicts.Judge._need_of")
     def is_misplaced(self, row: int) -> bool:
         """Returns whether a complete block or group is in too few racks or upgrade domains."""
         if row in self._blocks.layouts:

@@ -23,6 +23,7 @@ from hdfsd.base.containers.garbage import Garbage
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import Block, BlockId, GenStamp
+from hdfsd.base.twins import restated_in
 from hdfsd.blocks.blockmap import NO_ROW, BlockMap
 from hdfsd.blocks.columns.table import BlockTable, Mask, Numbers, among, runs
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
@@ -135,6 +136,7 @@ class Removals:
         """The number of deletions that have not been sent to the DataNodes yet."""
         return sum(len(node.invalidate) for node in self._datanodes.nodes())
 
+    @restated_in("blocks.repair.removals.Removals.delete_all")
     def invalidate(self, node: DataNode, block: Block) -> None:
         """Queues the deletion of a replica; it waits until enough other nodes are known to run."""
         if self._ledger.populating and node.alive and not self.is_invalidated(node, block):
@@ -152,6 +154,7 @@ class Removals:
             row, node, block.gen_stamp
         )
 
+    @restated_in("blocks.repair.removals.Removals.delete_all")
     def delete(self, storage: Storage, block: Block) -> None:
         """Queues the deletion of a replica that is outdated, or whose block was deleted. A NameNode
         that gives no commands remembers it until the DataNode reports the deletion, or until it
@@ -247,6 +250,7 @@ class Removals:
             storage.node.invalidate.discard(block_id)
         self._excess.discard(block_id, storage)
 
+    @restated_in("blocks.repair.surplus.Surplus.choose")
     def choose_excess(self, row: int, replication: int) -> None:
         """Queues the deletion of the good replicas beyond `replication`."""
         block_id = self._blocks.block_id(row)
@@ -442,6 +446,7 @@ class Removals:
                 node.invalidate.await_report(block_id, deletion, now_ms, sent)
         return repeated
 
+    @restated_in("blocks.repair.surplus.Surplus.check")
     def _decide_deletion(self, node: DataNode, block: Block, since_ms: int) -> DeletionDecision:
         """Checks whether enough other replicas are on running DataNodes (P5). A heartbeat from
         before the decision does not prove that: the DataNode may have frozen right after it."""
@@ -470,6 +475,7 @@ class Removals:
             self._postpone(block.block_id, [storage])
             self._ledger.requeue(row)
 
+    @restated_in("blocks.repair.surplus.Surplus._can_spare")
     def _can_replace(self, row: int, others: list[DataNode], node: DataNode) -> bool:
         """Returns whether the other nodes are enough, and in enough racks, without this one (B3).
         Racks may have changed since its replica was chosen."""
@@ -477,6 +483,7 @@ class Removals:
         now = self._ledger.shortfall(row, [*others, node])[0]
         return can_spare(self._blocks.replication(row), len(others), after, now)
 
+    @restated_in("blocks.repair.surplus.Surplus.check")
     def _good_replica(self, row: int, node: DataNode, gen_stamp: GenStamp) -> Storage | None:
         if self._blocks.gen_stamp(row) != gen_stamp:
             return None
@@ -485,6 +492,7 @@ class Removals:
                 return storage
         return None
 
+    @restated_in("blocks.repair.surplus.Surplus.check")
     def _other_confirmed_nodes(self, row: int, node: DataNode, *, leaving: bool) -> list[DataNode]:
         """Returns the other DataNodes that have a good replica which is not to be deleted, except
         silent nodes. With `leaving`, DataNodes that are leaving the cluster are included."""

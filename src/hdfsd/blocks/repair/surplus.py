@@ -7,7 +7,7 @@ storages differ in type, or if one of them is stale, silent or out of service.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 import numpy as np
 
@@ -95,7 +95,8 @@ class Surplus:
         space = self._table.of_storages(holders, lambda one: min(one.remaining, -_NEVER), 0)
         is_least = holders != 0
         for key in (*worth, space):
-            is_least &= key == np.where(is_least, key, -_NEVER).min(0)
+            if key.any():
+                is_least &= key == np.where(is_least, key, key.max()).min(0)
         levels: Numbers = is_least.argmax(0)
         return levels
 
@@ -112,8 +113,10 @@ class Surplus:
         heard_ms = table.of_storages(others, self._heard_ms, _NEVER)
         # Each row is judged twice: by the holders heard since the decision, and by all that run.
         counted = np.hstack([heard_ms > deletions["since_ms"], heard_ms > _NEVER])
-        racks, own = np.hstack([judge.racks(nodes)] * 2), np.hstack([is_own] * 2)
-        used_racks = different(racks * counted), different(racks * (counted | own))
+        used_racks: Sequence[Numbers] = [np.zeros(2 * len(rows), np.int64)] * 2
+        if self._datanodes.index.rack_count > 1:
+            racks, own = np.hstack([judge.racks(nodes)] * 2), np.hstack([is_own] * 2)
+            used_racks = different(racks * counted), different(racks * (counted | own))
         wanted = np.hstack([table.replications(rows)] * 2)
         is_spare = by_rule(self._can_spare, wanted, count_true(counted), *used_racks) != 0
         now, later = is_good & is_spare.reshape(2, -1)

@@ -120,7 +120,7 @@ class Judge:
         rows = found.rows[at]
         live, maintained, leaving, staying, is_unclear = self._count(rows)
         replication = self._table.replications(rows)
-        used = self.used_places(self._settings.placement, staying)
+        used = self._used_places(self._settings.placement, staying)
         needs = by_rule(self._need_of, live, maintained, leaving, replication, *used)
         # Most batches have no groups, and a slice is much faster than a list of positions.
         part = slice(None) if len(at) == len(found.rows) else at
@@ -204,23 +204,18 @@ class Judge:
     def faults(self, places: Numbers, stored: Numbers) -> Numbers:
         """Measures how badly groups are spread. `places` is the matrix of their units' DataNodes,
         and `stored` counts their units that are not empty."""
-        policy, racks = self._settings.ec_placement, self._datanodes.index.rack_count
-
-        def rule(units: int, placed: int, nodes: int, *used: int) -> int:
-            return faults_of(shortfall_of(policy, racks, units, *used), placed, nodes)
-
-        used = self.used_places(policy, places)
-        return by_rule(rule, stored, count_true(places != 0), different(places), *used)
+        lacking = self.shortfall(self._settings.ec_placement, places, stored)
+        return faults_of(lacking, count_true(places != 0), different(places))
 
     def shortfall(
         self, policy: PlacementPolicy, nodes: Numbers, replication: Numbers
     ) -> tuple[Numbers, Numbers]:
         """Returns how many racks and upgrade domains each column of DataNodes lacks."""
         rule = partial(shortfall_of, policy, self._datanodes.index.rack_count)
-        racks, domains = by_rule(rule, replication, *self.used_places(policy, nodes))
+        racks, domains = by_rule(rule, replication, *self._used_places(policy, nodes))
         return racks, domains
 
-    def used_places(self, policy: PlacementPolicy, nodes: Numbers) -> tuple[Numbers, Numbers]:
+    def _used_places(self, policy: PlacementPolicy, nodes: Numbers) -> tuple[Numbers, Numbers]:
         """Counts the racks and upgrade domains in each column of DataNodes, for `shortfall_of`."""
         uncounted: Numbers = np.zeros(nodes.shape[1], np.int64)
         return (

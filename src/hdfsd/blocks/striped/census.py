@@ -12,6 +12,7 @@ from enum import IntEnum
 from typing import Protocol
 
 from hdfsd.base.ids import BlockId
+from hdfsd.base.twins import restated_in
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.datanodes import MAINTENANCE, DataNode, Storage
 
@@ -86,6 +87,7 @@ class Census:
         """Returns one DataNode for each unit that has a copy which stays."""
         return [unit.staying[0].node for unit in self.units if unit.staying]
 
+    @restated_in("blocks.repair.verdicts.Judge._judge_groups")
     def lacking(self) -> list[Unit]:
         """Returns the units that need a new copy. Those in maintenance need one only as far as the
         group could not be read without them."""
@@ -96,6 +98,7 @@ class Census:
         spared = {unit.index for unit in resting[len(resting) - count :]}
         return [unit for unit in absent if unit.index not in spared]
 
+    @restated_in("blocks.repair.verdicts.Judge._judge_groups")
     def urgency(self) -> Urgency | None:
         """Returns the queue of a group that lacks units, and None for any other."""
         if not self.lacking():
@@ -125,6 +128,7 @@ def urgency_of(spare_live: int, spare_readable: int, parity_units: int) -> Urgen
     return Urgency.VERY_LOW if spare_live * 3 <= parity_units else Urgency.LOW
 
 
+@restated_in("blocks.repair.verdicts.Judge._count")
 def take_census(blocks: BlockMap, row: int, orders: Orders) -> Census:
     """Counts the units of the group in this row."""
     layout, units = blocks.layouts[row], []

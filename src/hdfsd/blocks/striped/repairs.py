@@ -13,6 +13,7 @@ from typing import NamedTuple, Protocol
 
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import BlockId
+from hdfsd.base.twins import restated_in
 from hdfsd.blocks.blockmap import BlockMap
 from hdfsd.blocks.columns.table import BlockTable, Numbers, packed
 from hdfsd.blocks.datanodes import (
@@ -89,6 +90,7 @@ class GroupRepairs:
     def queued_count(self) -> int:
         return sum(map(len, self.queues))
 
+    @restated_in("blocks.repair.verdicts.Judge._judge_groups")
     def requeue(self, row: int) -> Urgency | None:
         """Puts the group into the queue that it belongs to, if any, and returns that queue."""
         group_id, urgency = self._blocks.block_id(row), None
@@ -354,6 +356,7 @@ class GroupRepairs:
         )
         return heard >= census.needed
 
+    @restated_in("blocks.decommission.Decommission._check_decided")
     def holds_back(self, row: int, *, returns: bool) -> bool:
         """Returns whether the unit in this row keeps its DataNode from leaving service."""
         census = self.census(self._blocks.owner(row))

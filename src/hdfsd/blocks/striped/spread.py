@@ -7,12 +7,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from typing import TypeVar
 
+from hdfsd.base.twins import restated_in
+from hdfsd.blocks.columns.table import Numbers
 from hdfsd.blocks.datanodes import DataNode, Storage
 from hdfsd.blocks.placement.verdict import shortfall
 from hdfsd.blocks.striped.census import Census, Unit
 from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.wire.storage_policies import ALL_SSD, COLD, HOT, BlockStoragePolicy
+
+N = TypeVar("N", int, Numbers)
 
 
 def striped_policy(policy: BlockStoragePolicy) -> BlockStoragePolicy:
@@ -21,10 +26,10 @@ def striped_policy(policy: BlockStoragePolicy) -> BlockStoragePolicy:
     return policy if policy in (COLD, ALL_SSD) else HOT
 
 
-def faults_of(lacking: tuple[int, int], placed_units: int, used_nodes: int) -> int:
+def faults_of(lacking: tuple[N, N], placed_units: N, used_nodes: N) -> N:
     """Measures how badly a group is spread: the lacking racks and upgrade domains, plus the units
-    that would have to move so that no DataNode has two."""
-    return sum(lacking) + placed_units - used_nodes
+    that would have to move so that no DataNode has two. It takes numbers or arrays."""
+    return lacking[0] + lacking[1] + placed_units - used_nodes
 
 
 def worth_of_copy(
@@ -56,6 +61,7 @@ class Spread:
         return [u.staying[0].node for u in self.census.units if u.staying and u.row != row]
 
     @property
+    @restated_in("blocks.repair.verdicts.Judge._judge_groups")
     def is_misplaced(self) -> bool:
         """Whether the group has all of its units, and a better place for one is to be found."""
         if any(unit.coming or len(unit.staying) != 1 for unit in self.census.units):
@@ -79,6 +85,7 @@ class Spread:
         """Returns whether the group is spread better with this unit on `target`."""
         return self._faults([*self._without(unit.row), target]) < self._faults(self.census.places())
 
+    @restated_in("blocks.repair.surplus.Surplus._of_units")
     def choose_surplus(
         self,
         row: int,

@@ -1,9 +1,24 @@
 from __future__ import annotations
 
 import numpy as np
+import pytest
 
 from hdfsd.base.ids import Block
+from hdfsd.blocks.columns.table import by_rule
 from hdfsd.erasure.layout import BUILT_IN
+
+
+@pytest.mark.parametrize("values", [[3], [0, 1], [-2, 0, 5], [-32768, 1, 32767]])
+def test_a_rule_is_asked_once_for_each_combination(values):
+    counts, calls = np.random.default_rng(0).choice(values, (6, 2, 500)), []
+
+    def echo(*arguments):
+        calls.append(arguments)
+        return arguments
+
+    assert np.array_equal(by_rule(echo, *counts), counts)
+    assert len(calls) == len(set(calls))
+    assert np.array_equal(by_rule(max, *counts), counts.max(0))
 
 
 def test_rows_are_found_as_one_by_one(world):
