@@ -18,7 +18,7 @@ Some names are easily confused:
   `quorum` is the NameNode's client of several JournalNodes.
 - `client` speaks the protocols asynchronously, `fs` is the synchronous interface of the shell, and
   `fsspec` offers HDFS to other Python programs.
-- `transfer` has the connections that DataNodes and clients share, and `datanode.transfer` serves
+- `transfer` has the connections that DataNodes and clients share, and `datanode.data_port` serves
   their requests.
 
 | package | job |

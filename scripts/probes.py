@@ -26,7 +26,7 @@ from hdfsd.cli.admin import haadmin
 from hdfsd.cli.common.paths_and_commands import Command, UsageError
 from hdfsd.cli.completion.command import syntax_of
 from hdfsd.cli.dfs.shell import COMMANDS as DFS_COMMANDS
-from hdfsd.datanode.transfer.xceiver import Xceiver
+from hdfsd.datanode.data_port.xceiver import Xceiver
 from hdfsd.editlog.ops import EditOp
 from hdfsd.image import inodes, load_snapshots
 from hdfsd.image import load as image_load

@@ -24,6 +24,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.config.sizes import ORDINARY
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.actor import Actor
 from hdfsd.datanode.namenodes.nameservice import Nameservice
@@ -33,10 +34,9 @@ from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.columns import ReplicaColumns, ReplicaListing
 from hdfsd.datanode.replicas.dataset import Copier, ReplicaListener
 from hdfsd.datanode.replicas.outliers import WINDOW_MS, WINDOWS, Averages, find_outliers
-from hdfsd.datanode.volumes.block_scanner import ScanSettings, VolumeScan
-from hdfsd.datanode.volumes.directory_scanner import DirectoryScanner
+from hdfsd.datanode.upkeep.block_scanner import ScanSettings, VolumeScan
+from hdfsd.datanode.upkeep.directory_scanner import DirectoryScanner
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.io.clock import RealClock
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.io.process.gc_tuning import sparing_collector

@@ -25,17 +25,18 @@ from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.client import file_reader
 from hdfsd.client.block_writer import BlockWriter
 from hdfsd.datanode import services
+from hdfsd.datanode.disk import replica_files as files
+from hdfsd.datanode.disk import replica_loader, volume
+from hdfsd.datanode.disk.shared_syncs import DirectorySyncs
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.actor import Actor
 from hdfsd.datanode.namenodes.repair_requests import RepairRequests
 from hdfsd.datanode.namenodes.reporter import encode_report
 from hdfsd.datanode.replicas.torn_writes import VerifiedPrefix
-from hdfsd.datanode.transfer.pipeline import Hop
-from hdfsd.datanode.volumes import replica_files as files
-from hdfsd.datanode.volumes import replica_loader, replica_map, volume
+from hdfsd.datanode.volumes import replica_map
 from hdfsd.datanode.volumes.local_recovery import LocalRecovery
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas
-from hdfsd.datanode.volumes.shared_syncs import DirectorySyncs
+from hdfsd.datanode.writes.pipeline import Hop
 from hdfsd.image.inodes import InodePacker
 from hdfsd.namenode.calls.block_access import BlockAccess
 from hdfsd.namenode.services.client_reads import ClientReads

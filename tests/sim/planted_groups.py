@@ -13,8 +13,8 @@ from hdfsd.blocks.repair.removals import Removals
 from hdfsd.blocks.striped.census import Census
 from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.blocks.striped.spread import Spread
+from hdfsd.datanode.copies.unit_reader import UnitDecoder
 from hdfsd.datanode.namenodes import recoverer
-from hdfsd.datanode.transfer.unit_reader import UnitDecoder
 from tests.sim.planted_blocks import wrap
 
 

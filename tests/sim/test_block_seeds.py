@@ -10,7 +10,7 @@ from functools import partial
 
 import pytest
 
-from hdfsd.datanode.volumes import replica_files as files
+from hdfsd.datanode.disk import replica_files as files
 from hdfsd.sim.blocks.backlog import BACKLOG
 from hdfsd.sim.blocks.faults import (
     BLACKOUT,

@@ -20,11 +20,11 @@ from hdfsd.client.file_reader import ALL, WHOLE, BlockReader
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.pipeline import PipelineFailed
 from hdfsd.config.client_timeouts import RECOMMENDED
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas import hang_rules
-from hdfsd.datanode.transfer.block_write import BlockWrite
 from hdfsd.datanode.transfer.waiting_writers import DueReply
 from hdfsd.datanode.volumes.replica_map import ReplicaMap
-from hdfsd.datanode.volumes.volume import Volume
+from hdfsd.datanode.writes.block_write import BlockWrite
 from hdfsd.sim.blocks.client import BlockClient
 from hdfsd.sim.blocks.cluster import VOLUMES, BlockCluster
 from hdfsd.sim.blocks.system import simulated_system

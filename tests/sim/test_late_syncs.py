@@ -17,8 +17,8 @@ from hdfsd.client.file_reader import ALL, WHOLE, BlockReader
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.late_sync import UnsyncedBlock
 from hdfsd.config.second_replica import SECOND_REPLICA_KEY
-from hdfsd.datanode.transfer import block_write
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas
+from hdfsd.datanode.writes import block_write
 from hdfsd.sim.blocks.client import BlockClient
 from hdfsd.sim.blocks.cluster import BlockCluster
 from hdfsd.sim.blocks.system import simulated_system

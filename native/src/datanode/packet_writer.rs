@@ -1,5 +1,5 @@
 //! Writes packets to the files of a replica, and syncs them.
-//! Twins: `PacketWriter` in `datanode.transfer`, and `ReplicaFiles` in `datanode.volumes`.
+//! Twins: `PacketWriter` in `datanode.writes`, and `ReplicaFiles` in `datanode.disk`.
 
 use std::io::{self, IoSlice};
 use std::num::NonZeroUsize;
@@ -65,7 +65,7 @@ impl<'a> Packet<'a> {
     }
 }
 
-/// The files of a replica, from the fields of `datanode.transfer.native_relay.Rules`.
+/// The files of a replica, from the fields of `datanode.writes.native_relay.Rules`.
 #[derive(FromPyObject)]
 pub struct Files {
     data: RawFd,

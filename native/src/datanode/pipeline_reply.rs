@@ -1,5 +1,5 @@
 //! Passes the successful reply to a write request up the pipeline.
-//! Twin: `BlockWrite._set_up` in `datanode.transfer.block_write`.
+//! Twin: `BlockWrite._set_up` in `datanode.writes.block_write`.
 
 use std::os::fd::RawFd;
 use std::sync::Mutex;

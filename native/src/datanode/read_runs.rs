@@ -1,5 +1,5 @@
 //! Serves a connection's consecutive short reads and short-circuit operations without the GIL.
-//! Twins: `datanode.transfer.xceiver` and `datanode.short_circuit.operations`.
+//! Twins: `datanode.data_port.xceiver` and `datanode.short_circuit.operations`.
 //!
 //! Python checks the token and finds the replica. A request that is not ordinary stays in the
 //! receive buffer, and nothing has been sent for it.
@@ -39,7 +39,7 @@ const REQUEST_BYTES_MAX: usize = 2048;
 const GRANTS_MAX: usize = 256;
 const SPARE_BUFFERS_MAX: usize = 8;
 
-/// `datanode.transfer.native_reads.Rules`.
+/// `datanode.data_port.native_reads.Rules`.
 #[derive(FromPyObject)]
 pub struct Rules {
     idle_ms: u64,
@@ -125,7 +125,7 @@ impl ReadGrants {
     }
 }
 
-/// The fields of `datanode.transfer.native_reads.Outcome`.
+/// The fields of `datanode.data_port.native_reads.Outcome`.
 #[derive(Default, IntoPyObject)]
 pub struct Outcome {
     unused: (usize, usize),
@@ -155,7 +155,7 @@ impl ReadRuns {
     }
 
     /// Serves requests until one is declined or can't be completed. `decider` is a
-    /// `datanode.transfer.native_reads.ReadRuns`.
+    /// `datanode.data_port.native_reads.ReadRuns`.
     fn run(
         &self,
         py: Python,

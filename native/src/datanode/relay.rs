@@ -1,5 +1,5 @@
 //! Passes the packets of a write pipeline, and their acknowledgements, without the GIL.
-//! Twin: `BlockReceiver` in `datanode.transfer.receiver`.
+//! Twin: `BlockReceiver` in `datanode.writes.receiver`.
 //!
 //! A run stops before the first thing that is not ordinary, and leaves it in its receive buffer or
 //! its socket. Python then repeats a socket's call that has failed, and handles the error. An error
@@ -26,7 +26,7 @@ use crate::system_calls::{monotonic_s, poll, send_now};
 /// The sequence number of a packet, and the offset in the block after it.
 type Written = (i64, usize);
 
-/// The fields of `datanode.transfer.native_relay.Rules` that concern the pipeline.
+/// The fields of `datanode.writes.native_relay.Rules` that concern the pipeline.
 #[derive(FromPyObject)]
 pub struct Rules {
     kind: u8,
@@ -39,7 +39,7 @@ pub struct Rules {
     has_last: bool,
 }
 
-/// The fields of `datanode.transfer.native_relay.Outcome`.
+/// The fields of `datanode.writes.native_relay.Outcome`.
 #[derive(Default, IntoPyObject)]
 pub struct Outcome {
     upstream: (usize, usize),

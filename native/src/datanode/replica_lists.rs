@@ -1,5 +1,5 @@
 //! Lists a DataNode's replicas: from a directory, and into a full block report.
-//! Twins: `datanode.volumes.replica_loader` and `datanode.namenodes.reporter`.
+//! Twins: `datanode.disk.replica_loader` and `datanode.namenodes.reporter`.
 
 use std::path::{Path, PathBuf};
 

@@ -1,5 +1,5 @@
 //! The system calls of a read, in groups that each release the GIL once.
-//! Twins: `datanode.volumes.replica_files` and `datanode.transfer.sender`.
+//! Twins: `datanode.disk.replica_files` and `datanode.transfer.sender`.
 
 use std::fs::File;
 use std::io;

@@ -1,5 +1,5 @@
 //! The system calls that create and finalize a replica, in groups that each release the GIL once.
-//! Twins: `ReplicaFiles.create` and `Volume.move` in `datanode.volumes`.
+//! Twins: `ReplicaFiles.create` and `Volume.move` in `datanode.disk`.
 //!
 //! A group that fails undoes its steps. Python then repeats them and reports the error.
 

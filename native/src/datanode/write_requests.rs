@@ -1,5 +1,5 @@
 //! Reads a client's request for a new block, and derives the request for the next node.
-//! Twin: `BlockWrite` in `datanode.transfer.block_write`.
+//! Twin: `BlockWrite` in `datanode.writes.block_write`.
 
 use std::net::Ipv4Addr;
 

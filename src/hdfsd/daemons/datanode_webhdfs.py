@@ -14,11 +14,11 @@ from hdfsd.config.settings.client import ClientSettings
 from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.config.web_addresses import web_addresses
 from hdfsd.daemons.real_ports import RealPorts
+from hdfsd.datanode.data_port.local_blocks import LocalBlocks
 from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch
 from hdfsd.datanode.server import DataNodeServer
 from hdfsd.datanode.transfer.limits import Limits
-from hdfsd.datanode.transfer.local_blocks import LocalBlocks
 from hdfsd.datanode.transfer.peers import Peers
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.io.site import look_up_hosts

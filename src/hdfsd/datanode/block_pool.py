@@ -16,6 +16,9 @@ from hdfsd.base.ids import Address, Block, NodeId
 from hdfsd.config.fields import DAY_MS
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.datanode import DataNodeSettings
+from hdfsd.datanode.copies.reconstruction import Reconstructions
+from hdfsd.datanode.data_port.xceiver import XceiverServer
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.namenodes.actor import Actor
 from hdfsd.datanode.namenodes.lifeline import Lifeline
 from hdfsd.datanode.namenodes.messages import DataNodeAddresses
@@ -26,13 +29,10 @@ from hdfsd.datanode.replicas.dataset import ScanCounts
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch, OutlierReports
 from hdfsd.datanode.short_circuit.segments import PoolSlots, Segments
 from hdfsd.datanode.transfer.port_pools import PortPool
-from hdfsd.datanode.transfer.reconstruction import Reconstructions
-from hdfsd.datanode.transfer.xceiver import XceiverServer
-from hdfsd.datanode.volumes.block_scanner import BlockScanner, ScanSettings
-from hdfsd.datanode.volumes.directory_scanner import DirectoryScanner
-from hdfsd.datanode.volumes.locked_replicas import CacheTotals, open_cache
-from hdfsd.datanode.volumes.volume import Volume
-from hdfsd.datanode.volumes.volume_checker import VolumeChecker
+from hdfsd.datanode.upkeep.block_scanner import BlockScanner, ScanSettings
+from hdfsd.datanode.upkeep.directory_scanner import DirectoryScanner
+from hdfsd.datanode.upkeep.locked_replicas import CacheTotals, open_cache
+from hdfsd.datanode.upkeep.volume_checker import VolumeChecker
 from hdfsd.ports.process import ProcessPorts
 from hdfsd.rpc.client import ClientLimits, RpcClient
 from hdfsd.wire.messages import erasure_coding, hdfs

@@ -23,6 +23,9 @@ from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.datanode.admin_commands import Orders
 from hdfsd.datanode.administrators import Administrators
 from hdfsd.datanode.block_pool import BlockPool, Shared
+from hdfsd.datanode.copies.reconstruction import Reconstructions
+from hdfsd.datanode.data_port.xceiver import XceiverServer
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer
 from hdfsd.datanode.namenodes.actor import Actor
 from hdfsd.datanode.namenodes.messages import DataNodeAddresses
@@ -39,15 +42,12 @@ from hdfsd.datanode.short_circuit.domain_server import DomainServer, start_domai
 from hdfsd.datanode.transfer.limits import Limits
 from hdfsd.datanode.transfer.peers import Peers
 from hdfsd.datanode.transfer.port_pools import PortPool, PortPools
-from hdfsd.datanode.transfer.reconstruction import Reconstructions
 from hdfsd.datanode.transfer.stalled_writes import StalledWrites
 from hdfsd.datanode.transfer.successors import Successors
 from hdfsd.datanode.transfer.waiting_writers import WaitingWriters
 from hdfsd.datanode.transfer.witnesses import Witnesses
-from hdfsd.datanode.transfer.xceiver import XceiverServer
+from hdfsd.datanode.upkeep.volume_changes import VolumeChanges
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.datanode.volumes.volume import Volume
-from hdfsd.datanode.volumes.volume_changes import VolumeChanges
 from hdfsd.datanode.volumes.volume_list import open_volumes
 from hdfsd.ports.http import Handler
 from hdfsd.ports.network import Listener

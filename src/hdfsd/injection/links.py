@@ -13,7 +13,7 @@ from typing import Any, cast
 
 from hdfsd.base.errors import ConnectFailed
 from hdfsd.base.ids import Address
-from hdfsd.datanode.transfer.xceiver import Xceiver
+from hdfsd.datanode.data_port.xceiver import Xceiver
 from hdfsd.injection.current import CurrentFaults
 from hdfsd.injection.wrapping import around
 from hdfsd.io.http.listener import RealHttpListener

@@ -9,8 +9,8 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
-from hdfsd.datanode.volumes.replica_files import ReplicaFiles
-from hdfsd.datanode.volumes.volume import Volume
+from hdfsd.datanode.disk.replica_files import ReplicaFiles
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.injection.current import CurrentFaults
 from hdfsd.injection.records import Kind
 from hdfsd.injection.wrapping import around

@@ -14,8 +14,8 @@ import pytest
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.config.replicas.data_port import DataPortSecurity, ErasureSettings
+from hdfsd.datanode.copies.reconstruction import Reconstructions
 from hdfsd.datanode.namenodes.messages import extended_block_message
-from hdfsd.datanode.transfer.reconstruction import Reconstructions
 from hdfsd.datanode.volumes.open_replicas import Writer
 from hdfsd.erasure.layout import Layout
 from hdfsd.wire.messages import erasure_coding, hdfs

@@ -15,8 +15,8 @@ from hdfsd.client.local_connection import LocalConnection
 from hdfsd.client.pipeline import PipelineFailed, Targets
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.client import ClientSettings
+from hdfsd.datanode.data_port.local_blocks import LocalBlocks
 from hdfsd.datanode.replicas.block_change import BlockStatus
-from hdfsd.datanode.transfer.local_blocks import LocalBlocks
 from hdfsd.datanode.transfer.peers import Peers
 from hdfsd.wire.messages import hdfs
 from hdfsd.wire.packets import Stage, packet_header

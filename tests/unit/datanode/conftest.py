@@ -14,15 +14,15 @@ import pytest
 from hdfsd.base.ids import Address, Block, BlockId, GenStamp, NamespaceInfo, StorageInfo
 from hdfsd.config.replicas.volumes import MemorySettings
 from hdfsd.config.settings.datanode import TransferSettings
+from hdfsd.datanode.data_port.xceiver import XceiverServer
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.namenodes.messages import extended_block_message
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
 from hdfsd.datanode.transfer.limits import Limits
 from hdfsd.datanode.transfer.peers import Peers
 from hdfsd.datanode.transfer.stream import ReplicaStream
-from hdfsd.datanode.transfer.xceiver import XceiverServer
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.security.tokens.block_keys import DataNodeKeys
 from hdfsd.wire.checksum import ChunkChecksum

@@ -8,12 +8,12 @@ import socket
 from contextlib import suppress
 
 from hdfsd.config.replicas.data_port import SOCKET_PATH_KEY, DomainSocketSettings
+from hdfsd.datanode.data_port.connection_threads import ConnectionThreads
+from hdfsd.datanode.data_port.xceiver import XceiverServer
 from hdfsd.datanode.short_circuit.operations import DomainOperations, DomainStream
 from hdfsd.datanode.short_circuit.segments import PoolSlots, Segments
 from hdfsd.datanode.short_circuit.socket_path import listen_at
-from hdfsd.datanode.transfer.connection_threads import ConnectionThreads
 from hdfsd.datanode.transfer.peers import Peers
-from hdfsd.datanode.transfer.xceiver import XceiverServer
 from hdfsd.datanode.volumes.store import Store
 
 log = logging.getLogger(__name__)

@@ -19,11 +19,11 @@ from contextlib import ExitStack, closing, suppress
 from hdfsd.base.errors import InvalidRequest, IOFault, LinkError
 from hdfsd.base.ids import BlockId
 from hdfsd.config.replicas.data_port import SOCKET_PATH_KEY
+from hdfsd.datanode.data_port.local_operations import LocalOperations
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.short_circuit.segments import Segments
 from hdfsd.datanode.short_circuit.slots import SegmentId, SlotId
-from hdfsd.datanode.transfer.local_operations import LocalOperations
 from hdfsd.datanode.transfer.peers import OPERATION_ERRORS, op_reply, reason_of
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.store import Store

@@ -14,7 +14,7 @@ from pathlib import PurePosixPath
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.replicas.data_port import SOCKET_PATH_KEY
-from hdfsd.datanode.transfer.xceiver import LISTEN_BACKLOG
+from hdfsd.datanode.data_port.xceiver import LISTEN_BACKLOG
 
 PATH_BYTES_MAX = 107
 _ADVICE = "For more information: https://wiki.apache.org/hadoop/SocketPathSecurity"

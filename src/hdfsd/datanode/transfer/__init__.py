@@ -1,2 +1,2 @@
-"""Adapter. The data port: threads that read, write and copy blocks. Read `xceiver` first, then
-`block_write`."""
+"""Adapter. What all transfers of blocks share: connections, limits and the sending of replicas.
+Read `peers` first."""

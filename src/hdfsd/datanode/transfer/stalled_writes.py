@@ -11,7 +11,7 @@ import asyncio
 from collections.abc import Callable, Iterable
 from typing import Protocol
 
-from hdfsd.datanode.volumes.volume import Volume
+from hdfsd.datanode.disk.volume import Volume
 
 REVIEW_S = 0.2
 

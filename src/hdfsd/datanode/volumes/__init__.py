@@ -1,1 +1,1 @@
-"""Adapter. Replicas on disk, and the checks and upgrades of volumes. Read `store` first."""
+"""Adapter. The replicas of all volumes, and the changes of their states. Read `store` first."""

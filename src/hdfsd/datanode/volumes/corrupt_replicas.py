@@ -5,11 +5,11 @@ from __future__ import annotations
 import logging
 
 from hdfsd.base.ids import BlockId
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.dataset import ReplicaListener
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.volumes.replica_map import ReplicaMap
-from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)

@@ -15,6 +15,7 @@ from dataclasses import dataclass, replace
 from hdfsd.base.errors import DiskOutOfSpace, HdfsdError, IOFault
 from hdfsd.base.ids import BlockId
 from hdfsd.config.replicas.volumes import MemorySettings
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.dataset import ReplicaListener
 from hdfsd.datanode.replicas.hang_rules import LATE_S
@@ -22,7 +23,6 @@ from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.space import RAM_DISK, Reservation
 from hdfsd.datanode.volumes.replica_map import ReplicaMap, bytes_of, delete_files
 from hdfsd.datanode.volumes.replica_moves import ReplicaMoves
-from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.datanode.volumes.volume_list import VolumeList
 
 log = logging.getLogger(__name__)

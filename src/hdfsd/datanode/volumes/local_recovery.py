@@ -16,6 +16,8 @@ from weakref import WeakValueDictionary
 
 from hdfsd.base.errors import CorruptData, IOFault
 from hdfsd.base.ids import Block, BlockId, GenStamp
+from hdfsd.datanode.disk.replica_files import examine
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.dataset import ReplicaListener
 from hdfsd.datanode.replicas.replica import (
@@ -28,9 +30,7 @@ from hdfsd.datanode.replicas.replica import (
 from hdfsd.datanode.replicas.torn_writes import VerifiedPrefix, damage_of, is_cut_short, shortened
 from hdfsd.datanode.volumes.corrupt_replicas import CorruptReplicas
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas
-from hdfsd.datanode.volumes.replica_files import examine
 from hdfsd.datanode.volumes.replica_map import ReplicaMap, delete_files
-from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.wire.replica_state import ReplicaState
 
 

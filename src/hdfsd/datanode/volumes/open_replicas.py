@@ -23,6 +23,8 @@ from dataclasses import dataclass, replace
 
 from hdfsd.base.errors import HdfsdError, IOFault
 from hdfsd.base.ids import Block, BlockId, GenStamp
+from hdfsd.datanode.disk.replica_files import ReplicaFiles
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.dataset import ReplicaListener
 from hdfsd.datanode.replicas.hang_rules import WriteRole
@@ -40,9 +42,7 @@ from hdfsd.datanode.replicas.replica import (
     refuse_temporary,
 )
 from hdfsd.datanode.replicas.space import RAM_DISK, Reservation
-from hdfsd.datanode.volumes.replica_files import ReplicaFiles
 from hdfsd.datanode.volumes.replica_map import ReplicaMap, delete_files
-from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.datanode.volumes.volume_list import VolumeList
 from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.replica_state import ReplicaState

@@ -20,6 +20,8 @@ from dataclasses import replace
 from hdfsd.base.errors import CorruptData, IOFault, ReplicaNotFound
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.config.sizes import ORDINARY, Sizes
+from hdfsd.datanode.disk.replica_files import ReplicaFiles
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.columns import ReplicaListing
 from hdfsd.datanode.replicas.dataset import ReplicaListener
@@ -27,8 +29,6 @@ from hdfsd.datanode.replicas.replica import Replica, preference
 from hdfsd.datanode.replicas.replica_table import ReplicaTable
 from hdfsd.datanode.replicas.reread_schedule import RereadSchedule
 from hdfsd.datanode.volumes.ram_disk_counts import RamDiskCounts
-from hdfsd.datanode.volumes.replica_files import ReplicaFiles
-from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.replica_state import ReplicaState
 

@@ -16,13 +16,13 @@ from dataclasses import replace
 
 from hdfsd.base.errors import CorruptData, IOFault
 from hdfsd.base.ids import Block, BlockId
+from hdfsd.datanode.disk.replica_files import ReplicaFiles
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.dataset import ReplicaListener
 from hdfsd.datanode.replicas.replica import Replica, ReplicaAlreadyExists, check_movable
 from hdfsd.datanode.replicas.space import Reservation
-from hdfsd.datanode.volumes.replica_files import ReplicaFiles
 from hdfsd.datanode.volumes.replica_map import ReplicaMap, delete_files
-from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.datanode.volumes.volume_list import VolumeList
 
 Pace = Callable[[int], None]

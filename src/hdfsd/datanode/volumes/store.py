@@ -24,6 +24,12 @@ from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo
 from hdfsd.config.replicas.space import PlacementSettings
 from hdfsd.config.replicas.volumes import MemorySettings
 from hdfsd.config.sizes import ORDINARY, Sizes
+from hdfsd.datanode.disk.disk_calls import DiskHangs
+from hdfsd.datanode.disk.disk_hang import lock_or_exit
+from hdfsd.datanode.disk.pool_upgrade import PoolUpgrade
+from hdfsd.datanode.disk.replica_files import ReplicaFiles
+from hdfsd.datanode.disk.trash import Trash
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.columns import ReplicaListing
@@ -32,20 +38,14 @@ from hdfsd.datanode.replicas.reconcile import ReconcileAction, Reconciliation, c
 from hdfsd.datanode.replicas.replica import NOT_LOADED, Replica
 from hdfsd.datanode.replicas.space import Reservation
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
+from hdfsd.datanode.upkeep.pool_deletion import delete_pool
 from hdfsd.datanode.volumes.corrupt_replicas import CorruptReplicas
-from hdfsd.datanode.volumes.disk_calls import DiskHangs
-from hdfsd.datanode.volumes.disk_hang import lock_or_exit
 from hdfsd.datanode.volumes.duplicates import DuplicateCleaner
 from hdfsd.datanode.volumes.lazy_writer import LazyWriter
 from hdfsd.datanode.volumes.local_recovery import LocalRecovery
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas, Writer
-from hdfsd.datanode.volumes.pool_deletion import delete_pool
-from hdfsd.datanode.volumes.pool_upgrade import PoolUpgrade
-from hdfsd.datanode.volumes.replica_files import ReplicaFiles
 from hdfsd.datanode.volumes.replica_map import ReplicaMap, delete_files
 from hdfsd.datanode.volumes.replica_moves import ReplicaMoves
-from hdfsd.datanode.volumes.trash import Trash
-from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.datanode.volumes.volume_list import VolumeList
 from hdfsd.wire.replica_state import ReplicaState
 

@@ -17,6 +17,7 @@ from hdfsd.base.errors import DiskOutOfSpace, StorageError
 from hdfsd.base.ids import Block
 from hdfsd.config.replicas.space import PlacementSettings
 from hdfsd.config.settings.datanode import DataDirectory
+from hdfsd.datanode.disk.volume import LockDirectory, Volume
 from hdfsd.datanode.replicas.dataset import StorageUsage
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.space import (
@@ -27,7 +28,6 @@ from hdfsd.datanode.replicas.space import (
     preferred_volumes,
 )
 from hdfsd.datanode.replicas.volume_health import VolumeFailure, too_many_failed
-from hdfsd.datanode.volumes.volume import LockDirectory, Volume
 from hdfsd.storage.expected_mounts import record_mounts, refuse_unmounted
 
 log = logging.getLogger(__name__)

@@ -9,12 +9,12 @@ from typing import Any
 
 from prometheus_client.core import CounterMetricFamily, Metric
 
+from hdfsd.datanode.data_port.xceiver import OPERATIONS
 from hdfsd.datanode.namenodes.actor import CALLS, Actor
 from hdfsd.datanode.namenodes.lifeline import METRIC as LIFELINES
 from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.dataset import ScanCounts
-from hdfsd.datanode.transfer.xceiver import OPERATIONS
 from hdfsd.ports.clock import Clock
 from hdfsd.web.metrics.beans import Attributes, Bean
 from hdfsd.web.metrics.interval_means import IntervalMeans

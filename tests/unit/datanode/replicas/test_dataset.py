@@ -1,8 +1,8 @@
 from __future__ import annotations
 
+from hdfsd.datanode.data_port.xceiver import XceiverServer
 from hdfsd.datanode.namenodes.replica_events import EventLoopListener
 from hdfsd.datanode.replicas.dataset import Copier, Dataset, ReplicaListener
-from hdfsd.datanode.transfer.xceiver import XceiverServer
 from hdfsd.datanode.volumes.store import Store
 
 

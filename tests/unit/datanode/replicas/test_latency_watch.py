@@ -9,9 +9,9 @@ import pytest
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.replicas.outliers import OutlierSettings
+from hdfsd.datanode.disk.replica_files import ReplicaFiles
 from hdfsd.datanode.replicas import latency_watch
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch, OutlierReports
-from hdfsd.datanode.volumes.replica_files import ReplicaFiles
 from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.messages import datanode, hdfs
 

@@ -14,7 +14,7 @@ from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.replica_cache import CacheUsage, NoCache, ReplicaCache
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
-from hdfsd.datanode.volumes.locked_replicas import LockedReplicas
+from hdfsd.datanode.upkeep.locked_replicas import LockedReplicas
 from hdfsd.sim.ports.world import SimWorld
 from hdfsd.wire.messages import datanode
 from tests.support.datanodes import registration

@@ -10,12 +10,12 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import BlockId
+from hdfsd.datanode.disk.replica_files import ReplicaFiles
 from hdfsd.datanode.replicas.reread_schedule import PAUSE_MS_MAX, PAUSE_MS_MIN, RereadSchedule
-from hdfsd.datanode.volumes import block_scanner
-from hdfsd.datanode.volumes.block_scanner import BlockScanner, ScanSettings
-from hdfsd.datanode.volumes.replica_files import ReplicaFiles
+from hdfsd.datanode.upkeep import block_scanner
+from hdfsd.datanode.upkeep.block_scanner import BlockScanner, ScanSettings
+from hdfsd.datanode.upkeep.volume_checker import VolumeChecker
 from hdfsd.datanode.volumes.replica_map import ReplicaMap
-from hdfsd.datanode.volumes.volume_checker import VolumeChecker
 from hdfsd.wire.packets import Status
 
 DATA = random.Random(7).randbytes(5000)
@@ -54,7 +54,7 @@ def node(lab: Any, clock: Time, monkeypatch: pytest.MonkeyPatch) -> Iterator[Any
 
     files = node.volumes[0].open_files(node.store.find(ID))
     with monkeypatch.context() as patch:
-        patch.setattr("hdfsd.datanode.volumes.replica_files.os.pread", fail)
+        patch.setattr("hdfsd.datanode.disk.replica_files.os.pread", fail)
         with pytest.raises(OSError, match="from the test"):
             ReplicaFiles.read(files, 0, 1)
     files.close()

@@ -16,13 +16,13 @@ import pytest
 from hdfsd.base.ids import Block, GenStamp
 from hdfsd.base.tokens import Token
 from hdfsd.config.replicas.data_port import DomainSocketSettings
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.short_circuit import segments
 from hdfsd.datanode.short_circuit.domain_server import start_domain_server
 from hdfsd.datanode.short_circuit.operations import DomainStream
 from hdfsd.datanode.volumes.open_replicas import Writer
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.rpc.connection_budget import ConnectionBudget
 from hdfsd.security.tokens.block_tokens import AccessMode

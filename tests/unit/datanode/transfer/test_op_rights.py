@@ -9,7 +9,7 @@ import pytest
 
 from hdfsd.base.errors import InvalidToken
 from hdfsd.config.replicas.data_port import DataPortSecurity
-from hdfsd.datanode.transfer.local_blocks import LocalBlocks
+from hdfsd.datanode.data_port.local_blocks import LocalBlocks
 from hdfsd.datanode.transfer.op_rights import RIGHTS, base_header
 from hdfsd.security.tokens.block_tokens import AccessMode
 from hdfsd.wire.messages import data_transfer, hdfs, security

@@ -11,8 +11,8 @@ from hdfsd.base import native
 from hdfsd.base.errors import LinkError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.datanode import DataNodeSettings
-from hdfsd.datanode.transfer.xceiver import LARGE_BUFFERS_MAX
-from hdfsd.datanode.volumes import replica_files
+from hdfsd.datanode.data_port.xceiver import LARGE_BUFFERS_MAX
+from hdfsd.datanode.disk import replica_files
 from hdfsd.transfer.stream import BUFFER_BYTES, SMALL_BUFFER_BYTES
 from hdfsd.wire.messages import data_transfer
 from hdfsd.wire.packets import PACKET_BYTES_MAX

@@ -15,15 +15,15 @@ from hdfsd.config.replicas.volumes import DiskBalancerSettings
 from hdfsd.config.settings.datanode import DataDirectory
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer
 from hdfsd.datanode.transfer.port_pools import PortPool
-from hdfsd.datanode.volumes.locked_memory import whole_pages
-from hdfsd.datanode.volumes.locked_replicas import CacheTotals, LockedReplicas
-from hdfsd.datanode.volumes.volume_changes import VolumeChanges
+from hdfsd.datanode.upkeep.locked_memory import whole_pages
+from hdfsd.datanode.upkeep.locked_replicas import CacheTotals, LockedReplicas
+from hdfsd.datanode.upkeep.volume_changes import VolumeChanges
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.wire.packets import Status
 from tests.support.waiting import wait_for
 from tests.unit.datanode import conftest
 from tests.unit.datanode.conftest import NAMESPACE, Node, RecordingListener, block, read, write
-from tests.unit.datanode.volumes.test_locked_replicas import settings as cache_settings
+from tests.unit.datanode.upkeep.test_locked_replicas import settings as cache_settings
 
 SECOND = NamespaceInfo(replace(NAMESPACE.storage, namespace_id=43), "BP-2-127.0.0.1-2")
 DATA = {NAMESPACE: b"1" * 700, SECOND: b"2" * 700}

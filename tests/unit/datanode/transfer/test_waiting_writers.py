@@ -11,8 +11,9 @@ from typing import Any
 
 import pytest
 
-from hdfsd.datanode.transfer import native_relay, waiting_writers
+from hdfsd.datanode.transfer import waiting_writers
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas
+from hdfsd.datanode.writes import native_relay
 from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import HEARTBEAT_SEQNO, Status
 from tests.support.waiting import wait_for

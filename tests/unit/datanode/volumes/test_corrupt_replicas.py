@@ -16,7 +16,7 @@ import pytest
 from hdfsd.base import native
 from hdfsd.base.errors import CorruptData, IOFault
 from hdfsd.base.ids import GenStamp
-from hdfsd.datanode.volumes.directory_scanner import DirectoryScanner
+from hdfsd.datanode.upkeep.directory_scanner import DirectoryScanner
 from hdfsd.datanode.volumes.open_replicas import Writer
 from tests.unit.datanode.volumes.test_local_recovery import files_of, flip
 from tests.unit.datanode.volumes.test_store import DATA, ID, recover

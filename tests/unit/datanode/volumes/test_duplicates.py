@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.volumes.duplicates import DuplicateCleaner
-from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.wire.checksum import ChunkChecksum
 

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import IOFault
-from hdfsd.datanode.volumes.replica_files import examine
+from hdfsd.datanode.disk.replica_files import examine
 from hdfsd.sim.ports.file_pages import File, write_into
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.wire.checksum import ChunkChecksum

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from hdfsd.base import native
+from hdfsd.datanode.disk import replica_files as files
 from hdfsd.datanode.replicas.block_change import BlockStatus
-from hdfsd.datanode.volumes import replica_files as files
 
 DATA = bytes(1024)
 POOL = "BP-1-127.0.0.1-1"

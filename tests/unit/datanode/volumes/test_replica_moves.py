@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import IOFault, RemoteFault
-from hdfsd.datanode.volumes.directory_scanner import DirectoryScanner
+from hdfsd.datanode.upkeep.directory_scanner import DirectoryScanner
 from hdfsd.wire.packets import Stage
 
 DATA = random.Random(2).randbytes(5120)

@@ -19,14 +19,14 @@ from hdfsd.base import native
 from hdfsd.base.errors import IOFault, RecoveryInProgress, ReplicaNotFound, StorageError
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo, StorageInfo
 from hdfsd.config.settings.datanode import DataDirectory
+from hdfsd.datanode.disk.replica_files import ReplicaFiles
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.replicas.reread_schedule import PAUSE_MS_MIN
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
 from hdfsd.datanode.volumes.open_replicas import Writer
-from hdfsd.datanode.volumes.replica_files import ReplicaFiles
 from hdfsd.datanode.volumes.replica_map import ReplicaMap
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.datanode.volumes.volume_list import open_volumes
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.wire.checksum import ChunkChecksum
@@ -359,7 +359,7 @@ def stop_at_second_rename(patch: pytest.MonkeyPatch, error: BaseException) -> No
         rename(source, target)
 
     patch.setattr(native, "AVAILABLE", False)  # The extension does not call `os.rename`.
-    patch.setattr("hdfsd.datanode.volumes.volume.os.rename", stop)
+    patch.setattr("hdfsd.datanode.disk.volume.os.rename", stop)
 
 
 class Crash(BaseException):
@@ -671,7 +671,7 @@ def test_a_replica_that_can_not_be_read_at_start_is_corrupt_not_empty(
 
     node = broken_off(lab)
     with monkeypatch.context() as patch:
-        patch.setattr("hdfsd.datanode.volumes.replica_files.os.pread", fail)
+        patch.setattr("hdfsd.datanode.disk.replica_files.os.pread", fail)
         node = lab.restart(node)
     assert node.listener.corrupted == []
     with pytest.raises(IOFault, match="from the test"):

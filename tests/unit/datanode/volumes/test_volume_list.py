@@ -11,8 +11,8 @@ import pytest
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.replicas.space import PlacementSettings, Reserve
+from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.space import Reservation
-from hdfsd.datanode.volumes.volume import Volume
 from hdfsd.datanode.volumes.volume_list import VolumeList
 from hdfsd.io.files.disk import RealDisk
 

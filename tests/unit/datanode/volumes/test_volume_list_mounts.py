@@ -11,8 +11,8 @@ from hdfsd.base.errors import StorageError
 from hdfsd.cli.inspect.doctor_machine import this_machine
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.datanode import DataDirectory
-from hdfsd.datanode.volumes.volume_changes import VolumeChanges
-from hdfsd.datanode.volumes.volume_identity import Identity
+from hdfsd.datanode.disk.volume_identity import Identity
+from hdfsd.datanode.upkeep.volume_changes import VolumeChanges
 from hdfsd.datanode.volumes.volume_list import open_volumes
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.storage import expected_mounts

@@ -10,12 +10,12 @@ from typing import Any, cast
 
 import pytest
 
+from hdfsd.datanode.data_port.xceiver import XceiverServer
 from hdfsd.datanode.namenodes.messages import DataNodeAddresses
 from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.namenodes.recoverer import Recoverer
 from hdfsd.datanode.replicas.dataset import Dataset, ScanCounts, StorageUsage
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
-from hdfsd.datanode.transfer.xceiver import XceiverServer
 from hdfsd.ports.http import HttpRequest
 from hdfsd.web.daemons.datanode_pages import DataNodePages
 from tests.support.fakes.clocks import ManualClock

@@ -19,10 +19,10 @@ from hdfsd.client.user_files import UserFiles
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.http.web import WebHdfsSettings
 from hdfsd.config.settings.client import ClientSettings
+from hdfsd.datanode.data_port.local_blocks import LocalBlocks
+from hdfsd.datanode.disk.replica_files import ReplicaFiles
 from hdfsd.datanode.replicas.activity import Activity
-from hdfsd.datanode.transfer.local_blocks import LocalBlocks
 from hdfsd.datanode.transfer.peers import Peers
-from hdfsd.datanode.volumes.replica_files import ReplicaFiles
 from hdfsd.io.http.server_and_client import RealHttpClient, RealHttpServer
 from hdfsd.io.site import look_up_hosts
 from hdfsd.rpc.connection import Caller

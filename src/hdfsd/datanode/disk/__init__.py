@@ -1,0 +1,1 @@
+"""Adapter. The directories and files of one volume. Read `volume` first."""

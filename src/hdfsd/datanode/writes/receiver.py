@@ -1,0 +1,206 @@
+"""Adapter. Receives one block from a client or another DataNode.
+
+One thread handles the block. It polls the sender (`upstream`) and the next DataNode of the pipeline
+(`mirror`). All complete packets from one read are forwarded unchanged, then written to disk, then
+acknowledged together. Source: Hadoop's BlockReceiver.
+"""
+
+from __future__ import annotations
+
+import math
+import select
+import time
+from collections.abc import Callable
+
+from hdfsd.base import native
+from hdfsd.datanode.transfer.stream import ReplicaStream
+from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas
+from hdfsd.datanode.writes.native_relay import FirstRun, Outcome
+from hdfsd.datanode.writes.packet_responder import PacketResponder
+from hdfsd.datanode.writes.packet_writer import BadChecksum, PacketWriter
+from hdfsd.wire.checksum import ChunkChecksum
+from hdfsd.wire.packets import PACKET_BYTES_MAX, Packet, Status, packet_bytes_wanted, scan_packet
+
+
+class BlockReceiver:
+    """The transfer of one block through this node."""
+
+    def __init__(
+        self,
+        replicas: OpenReplicas,
+        opened: OpenReplica,
+        upstream: ReplicaStream,
+        mirror: ReplicaStream | None,
+        *,
+        sent: ChunkChecksum,
+        answers: bool,
+        on_forwarded: Callable[[float], None] | None = None,
+        pace: Callable[[int], None] | None = None,
+        is_paced: Callable[[], bool] = bool,
+        signals: Callable[[], int] = int,
+        packet_bytes_max: int = PACKET_BYTES_MAX,
+    ) -> None:
+        """Prepares the transfer.
+
+        `sent` is the type of the checksums in the packets. `answers` means that a client waits for
+        acknowledgements; it is False for copies between DataNodes, which every receiver verifies.
+
+        `on_forwarded` gets the seconds that it took to send packets to the next node. `pace` gets
+        the size of received packets and may sleep to limit the rate; `is_paced` returns whether a
+        limit applies. `signals` returns the congestion and slowness flags for acknowledgements.
+        """
+        self._pace = pace
+        self._is_paced = is_paced
+        self._files = opened.files
+        self._has_native = native.AVAILABLE and sent == opened.files.checksum
+        self._expects_ordinary = False
+        """Whether a packet has arrived and more will follow. Only then may the extension relay."""
+        self._upstream = upstream
+        self._upstream_descriptor = upstream.fileno()
+        self._poll = _poll_of(upstream, mirror)
+        self._answers = answers
+        self._bytes_max = packet_bytes_max
+        self._writer = PacketWriter(
+            replicas,
+            opened,
+            peer=upstream.peer,
+            sent=sent,
+            verifies=mirror is None or not answers,
+        )
+        self._responder = PacketResponder(
+            replicas,
+            opened,
+            upstream,
+            mirror,
+            answers=answers,
+            on_forwarded=on_forwarded,
+            signals=signals,
+        )
+        self.waiting_since_s = self._responder.waiting_since_s
+        self.unanswered_since_s = self._responder.unanswered_since_s
+        self.blocked_since_s = self._responder.blocked_since_s
+        self._last_received = False
+        self._received_s = time.monotonic()
+        """When the upstream node last sent something."""
+
+    def run(self, first_run: FirstRun | None = None) -> None:
+        """Runs until the last packet is handled. Raises LinkError, PeerError, OSError or
+        BadChecksum; before an OSError or BadChecksum, a waiting client is sent an error status. A
+        client's replica is finalized here, but a copy must be finalized by the caller.
+        The transfer continues where `first_run` has ended."""
+        try:
+            if first_run is not None:
+                self._resume(*first_run)
+            if not self._responder.over:
+                self._handle_packets()
+            while not self._responder.over:
+                if self._has_native and self._can_relay() and self._relay():
+                    continue
+                if not self._responder.over:
+                    self._receive_next()
+        except BadChecksum:
+            self._responder.refuse(Status.ERROR_CHECKSUM, self._writer.seqno)
+            raise
+        except OSError:
+            self._responder.refuse(Status.ERROR, self._writer.seqno)
+            raise
+
+    def _resume(self, run: native.extension.Relay, outcome: Outcome) -> None:
+        self._writer.seqno = outcome.seqno or 0
+        self._last_received, self._received_s = outcome.has_last, outcome.received_s
+        self._expects_ordinary = outcome.seqno is not None and not outcome.has_last
+        self._responder.resume(run, outcome)
+        if error := outcome.disk_error:
+            raise error
+        if outcome.unsent_packets or outcome.unsent_acks:  # Sending them may have taken long.
+            self._received_s = time.monotonic()
+
+    def _can_relay(self) -> bool:
+        return (
+            self._expects_ordinary
+            and self._files.allows_native_writes()
+            and not self._is_paced()
+            and self._responder.can_relay()
+        )
+
+    def _relay(self) -> bool:
+        """Lets the native extension relay packets for as long as it can, and then handles the
+        packets that it has left. Returns whether packets were both written and acknowledged, in
+        which case no neighbour's timeout needs a check."""
+        outcome = self._responder.relay(self._bytes_max)
+        if outcome.seqno is not None:
+            self._writer.seqno = outcome.seqno
+        if error := outcome.disk_error:
+            raise error
+        if not self._responder.over:
+            self._handle_packets()
+        if outcome.has_received:
+            self._received_s = time.monotonic()
+        return outcome.seqno is not None and outcome.has_acknowledged
+
+    def _receive_next(self) -> None:
+        """Waits for packets from upstream or acknowledgements from the next node, and handles
+        them. Raises LinkError if the upstream node is silent for too long; a silent next node is
+        treated as lost, and the client is notified."""
+        mirror = self._responder.mirror
+        if mirror is None or not self._answers:
+            self._receive_packets()
+            return
+        responder, upstream = self._responder, self._upstream
+        mirror_end_s, upstream_end_s = responder.mirror_deadline_s, math.inf
+        if self._last_received:
+            # After its last packet a client may close its side and still read acknowledgements.
+            self._poll = _poll_of(mirror)
+        else:
+            upstream_end_s = self._received_s + upstream.receive_limit_s
+        end_s = min(mirror_end_s, upstream_end_s)
+        left_ms = None if end_s == math.inf else math.ceil((end_s - time.monotonic()) * 1000)
+        ready = self._poll.poll(left_ms and max(0, left_ms))
+        if (now_s := time.monotonic()) >= end_s:
+            if now_s >= mirror_end_s and mirror.fileno() not in dict(ready):
+                responder.lose_mirror(mirror.silence())
+            elif now_s >= upstream_end_s and self._upstream_descriptor not in dict(ready):
+                raise upstream.silence()
+        for descriptor, _ in ready:
+            if responder.over:
+                return
+            if descriptor == self._upstream_descriptor:
+                self._receive_packets()
+            else:
+                responder.receive_acks()
+
+    def _receive_packets(self) -> None:
+        stream = self._upstream
+        stream.make_room(
+            packet_bytes_wanted(stream.view, stream.start, stream.end, self._bytes_max)
+        )
+        stream.fill()
+        self._handle_packets()
+        self._received_s = time.monotonic()
+
+    def _handle_packets(self) -> None:
+        """Handles all complete packets. Forwarding part of a packet would wake the next node for
+        nothing."""
+        stream, bytes_max = self._upstream, self._bytes_max
+        packets: list[Packet] = []
+        view, end = stream.view, stream.end
+        while stream.start < end and (packet := scan_packet(view, stream.start, end, bytes_max)):
+            packets.append(packet)
+            stream.start = packet.end
+            if packet.last:
+                self._last_received = True
+                break
+        if packets:
+            self._expects_ordinary = not packets[-1].last
+            if self._pace is not None:
+                self._pace(stream.start - packets[0].start)
+            self._responder.forward(stream.view[packets[0].start : stream.start])
+            self._responder.written(self._writer.write(packets, stream.view))
+            self._received_s = time.monotonic()
+
+
+def _poll_of(*streams: ReplicaStream | None) -> select.poll:
+    poll = select.poll()
+    for stream in filter(None, streams):
+        poll.register(stream.fileno(), select.POLLIN)
+    return poll
