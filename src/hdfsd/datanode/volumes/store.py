@@ -26,6 +26,7 @@ from hdfsd.config.replicas.volumes import MemorySettings
 from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.datanode.disk.disk_calls import DiskHangs
 from hdfsd.datanode.disk.disk_hang import lock_or_exit
+from hdfsd.datanode.disk.pool_deletion import delete_pool
 from hdfsd.datanode.disk.pool_upgrade import PoolUpgrade
 from hdfsd.datanode.disk.replica_files import ReplicaFiles
 from hdfsd.datanode.disk.trash import Trash
@@ -38,7 +39,6 @@ from hdfsd.datanode.replicas.reconcile import ReconcileAction, Reconciliation, c
 from hdfsd.datanode.replicas.replica import NOT_LOADED, Replica
 from hdfsd.datanode.replicas.space import Reservation
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
-from hdfsd.datanode.upkeep.pool_deletion import delete_pool
 from hdfsd.datanode.volumes.corrupt_replicas import CorruptReplicas
 from hdfsd.datanode.volumes.duplicates import DuplicateCleaner
 from hdfsd.datanode.volumes.lazy_writer import LazyWriter

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import IllegalArgument, IOFault
-from hdfsd.datanode.upkeep.pool_deletion import delete_pool
+from hdfsd.datanode.disk.pool_deletion import delete_pool
 
 POOL = "BP-1-10.0.0.1-2"
 
