@@ -71,6 +71,7 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(datanode::replica_reads::open_replica, module)?)?;
     module.add_function(wrap_pyfunction!(datanode::replica_reads::close_replica, module)?)?;
     module.add_function(wrap_pyfunction!(datanode::replica_reads::send_packets, module)?)?;
-    module.add_function(wrap_pyfunction!(datanode::replica_reads::send_ranges, module)?)?;
+    module.add_function(wrap_pyfunction!(datanode::replica_reads::send_at_once, module)?)?;
+    module.add_function(wrap_pyfunction!(datanode::turnstile::await_sockets, module)?)?;
     Ok(())
 }

@@ -2,6 +2,7 @@
 //! Python repeats the call and reports its error. Calls that wait or write a file return theirs.
 
 use std::io::{self, IoSlice};
+use std::ops::Range;
 use std::os::fd::RawFd;
 use std::time::Duration;
 
@@ -24,10 +25,18 @@ pub fn monotonic_s() -> f64 {
 
 /// Makes a socket readable only once it has this many bytes, or has ended.
 pub fn set_low_water(socket: RawFd, bytes: usize) {
-    let value = bytes as libc::c_int;
+    set_option(socket, libc::SOL_SOCKET, libc::SO_RCVLOWAT, bytes as _);
+}
+
+/// Makes a TCP socket send only full segments, or lets it send what it has held back.
+pub fn set_cork(socket: RawFd, is_on: bool) {
+    set_option(socket, libc::IPPROTO_TCP, libc::TCP_CORK, is_on.into());
+}
+
+fn set_option(socket: RawFd, level: i32, name: i32, value: libc::c_int) {
     let (pointer, size) = ((&raw const value).cast(), size_of_val(&value) as _);
     // SAFETY: the pointer and the size are those of `value`.
-    unsafe { libc::setsockopt(socket, libc::SOL_SOCKET, libc::SO_RCVLOWAT, pointer, size) };
+    unsafe { libc::setsockopt(socket, level, name, pointer, size) };
 }
 
 /// Receives at least one byte, without waiting.
@@ -147,6 +156,16 @@ pub fn start_writeback(file: RawFd, end: usize) {
 pub fn drop_pages(file: RawFd, end: usize) {
     // SAFETY: the call takes no pointers.
     unsafe { libc::posix_fadvise(file, 0, end as _, libc::POSIX_FADV_DONTNEED) };
+}
+
+/// Starts reading a range into the page cache. Twin: `ReplicaFiles.read_ahead`.
+pub fn read_ahead(file: RawFd, range: Range<usize>) {
+    const STEP_BYTES: usize = 128 << 10;
+    for at in range.clone().step_by(STEP_BYTES) {
+        let count = STEP_BYTES.min(range.end - at);
+        // SAFETY: the call takes no pointers.
+        unsafe { libc::posix_fadvise(file, at as _, count as _, libc::POSIX_FADV_WILLNEED) };
+    }
 }
 
 /// Appends exactly `count` bytes of the file to `output`.

@@ -16,17 +16,21 @@ use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 
+use crate::datanode::read_packets::ReadPackets;
 use crate::datanode::replica_reads::open_files;
 use crate::datanode::stream::{Connection, Stream};
+use crate::datanode::turnstile;
 use crate::input::Input;
 use crate::output::Output;
-use crate::system_calls::{await_readable, read_at, send_all, send_descriptors};
+use crate::system_calls::{await_readable, send_all, send_descriptors};
 
 const VERSION: &[u8] = &[0, 28];
 const READ_BLOCK: u8 = 81;
 const REQUEST_FDS: u8 = 87;
 const RELEASE_FDS: u8 = 88;
 const CHUNK_BYTES: usize = 512;
+/// `datanode.transfer.read_packets.PACKET_BYTES`.
+const PACKET_BYTES: usize = 64 << 10;
 const CRC_BYTES: usize = 4;
 /// The header of a meta file with CRC32C for chunks of 512 bytes.
 const META_HEADER: &[u8] = &[0, 1, 2, 0, 0, 2, 0];
@@ -168,7 +172,7 @@ impl ReadRuns {
         let mut run = Run { shared, idle_since, rules, stream, began: Instant::now() };
         let mut decision = None;
         loop {
-            let outcome = match py.detach(|| run.serve(decision.take())) {
+            let outcome = match turnstile::detach(py, || run.serve(decision.take())) {
                 Stop::Undecided => match run.decide(py, decider)? {
                     None => Outcome::default(),
                     found => {
@@ -408,13 +412,12 @@ impl<'a> Read<'a> {
         Some(Self { header, offset, length, with_checksums })
     }
 
-    /// Writes the reply, the only packet and the empty last one. Returns the length of the data.
+    /// Writes the reply and all packets. Returns the length of the data.
     fn write_reply(&self, shared: &ReadGrants, grant: &Grant, out: &mut Vec<u8>) -> Option<usize> {
         let stored = grant.replica.2;
         let wanted = self.offset.checked_add(self.length).filter(|&end| end <= stored)?;
         let start = self.offset - self.offset % CHUNK_BYTES;
         let end = wanted.next_multiple_of(CHUNK_BYTES).min(stored);
-        let chunks = if self.with_checksums { (end - start).div_ceil(CHUNK_BYTES) } else { 0 };
         let [data, meta] = shared.open(grant)?;
         out.delimited(|out| {
             out.number(1, 0);
@@ -426,27 +429,17 @@ impl<'a> Read<'a> {
                 out.number(2, start as i64);
             });
         });
-        out.reserve(2 * PACKET_HEAD_BYTES + chunks * CRC_BYTES + end - start);
-        write_packet_head(out, start, chunks * CRC_BYTES, end - start);
-        read_at(meta.as_raw_fd(), crc_offset(start), chunks * CRC_BYTES, out)?;
-        read_at(data.as_raw_fd(), start, end - start, out)?;
-        write_packet_head(out, end, 0, 0);
+        let packets = ReadPackets {
+            start,
+            end,
+            packet_bytes: PACKET_BYTES,
+            chunk_bytes: CHUNK_BYTES,
+            crc_bytes: if self.with_checksums { CRC_BYTES } else { 0 },
+            readahead_bytes: 0,
+        };
+        packets.write_all((data.as_raw_fd(), meta.as_raw_fd()), out)?;
         Some(end - start)
     }
-}
-
-const PACKET_HEAD_BYTES: usize = 31;
-
-/// Twin: `wire.packets.packet_header`. The packet without data is the second and last one.
-fn write_packet_head(out: &mut Vec<u8>, offset: usize, crcs_bytes: usize, data_bytes: usize) {
-    let is_last = data_bytes == 0;
-    out.extend(((4 + crcs_bytes + data_bytes) as u32).to_be_bytes());
-    out.extend([0, PACKET_HEAD_BYTES as u8 - 6, 0x09]);
-    out.extend((offset as u64).to_le_bytes());
-    out.push(0x11);
-    out.extend(u64::from(is_last).to_le_bytes());
-    out.extend([0x18, is_last.into(), 0x25]);
-    out.extend((data_bytes as u32).to_le_bytes());
 }
 
 /// Returns the position in the meta file of the checksum of the chunk that starts at `offset`.

@@ -18,6 +18,7 @@ use crate::datanode::gathering::Gathering;
 use crate::datanode::packet_writer::{LENGTHS_BYTES, Lengths, Packet, PacketWriter};
 use crate::datanode::pipeline_reply::Reply;
 use crate::datanode::stream::{Connection, Stream};
+use crate::datanode::turnstile;
 use crate::input::Input;
 use crate::output::Output;
 use crate::packets::Checksum;
@@ -125,7 +126,7 @@ impl Relay {
             mirror: mirror.as_mut().map(Stream::of).transpose()?,
             waiting: waiting.into(),
         };
-        py.detach(|| hop.run(&self.reply));
+        turnstile::detach(py, || hop.run(&self.reply));
         Ok(Outcome {
             unsent_packets: hop.unsent().to_vec(),
             upstream: (hop.upstream.start, hop.upstream.end),

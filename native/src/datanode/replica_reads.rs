@@ -3,15 +3,18 @@
 
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::os::fd::{AsRawFd, IntoRawFd, RawFd};
 use std::path::{Path, PathBuf};
 
 use pyo3::prelude::*;
 
-use crate::system_calls::{read_at, send_file, send_more, send_now};
+use crate::datanode::read_packets::{Fields, Files, ReadPackets};
+use crate::datanode::turnstile;
+use crate::system_calls::{read_ahead, read_at, send_file, send_more, send_now, set_cork};
 
-/// A file, an offset and a number of bytes.
-type Range = (RawFd, usize, usize);
+/// The number of packets whose checksums are read with one call.
+const BATCH_PACKETS: usize = 16;
 
 /// Opens a block file and its meta file if the latter starts with `header`, and both have at least
 /// the given sizes. The caller owns the descriptors.
@@ -47,53 +50,72 @@ pub fn close_replica(py: Python, data: RawFd, meta: RawFd) {
     });
 }
 
-/// Sends packets, each a header with the ranges of its checksums and its data, until a file can't
-/// be read. Returns the number of packets begun, and the bytes of data that the last one lacks.
-/// An error is always the socket's.
+/// Sends the packets from `first` to `stop`, until a file can't be read. Returns the first packet
+/// that was not begun, and the bytes of data that the one before lacks. An error is the socket's.
 #[pyfunction]
 pub fn send_packets(
     py: Python,
     socket: RawFd,
-    packets: Vec<(Vec<u8>, Range, Range)>,
+    files: Files,
+    packets: Fields,
+    first: usize,
+    stop: usize,
 ) -> io::Result<(usize, usize)> {
-    py.detach(|| {
-        let mut begun = 0;
-        for (mut head, crcs, (file, offset, count)) in packets {
-            if read_at(crcs.0, crcs.1, crcs.2, &mut head).is_none() {
-                break;
-            }
-            send_more(socket, &head)?;
-            begun += 1;
-            let mut left = count;
-            while left > 0 {
-                match send_file(socket, file, offset + count - left, left) {
-                    Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Err(error),
-                    Ok(0) | Err(_) => return Ok((begun, left)),
-                    Ok(sent) => left -= sent,
-                }
-            }
-        }
-        Ok((begun, 0))
+    turnstile::detach(py, || {
+        // The cork lets packets share segments. Copying several of them into one call would take
+        // more than twice the processor time.
+        set_cork(socket, true);
+        let sent = send_each(socket, files, &packets.into(), first..stop);
+        set_cork(socket, false);
+        sent
     })
 }
 
-/// Sends `head`, two ranges of files and `tail` with one call, and returns the bytes that the
-/// socket did not accept at once. Sends nothing and returns `None` if a range can't be read.
+fn send_each(
+    socket: RawFd,
+    (file, meta): Files,
+    packets: &ReadPackets,
+    seqnos: Range<usize>,
+) -> io::Result<(usize, usize)> {
+    let (mut head, mut crcs) = (vec![], vec![]);
+    for first in seqnos.clone().step_by(BATCH_PACKETS) {
+        let batch = first..seqnos.end.min(first + BATCH_PACKETS);
+        crcs.clear();
+        if packets.read_crcs(meta, packets.data(batch.clone()), &mut crcs).is_none() {
+            return Ok((first, 0));
+        }
+        let mut shares = crcs.chunks(packets.crcs_bytes(packets.packet_bytes).max(1));
+        for seqno in batch {
+            read_ahead(file, packets.ahead_of(seqno));
+            head.clear();
+            let mut left = packets.write_header(seqno, &mut head);
+            head.extend_from_slice(shares.next().unwrap_or_default());
+            send_more(socket, &head)?;
+            while !left.is_empty() {
+                match send_file(socket, file, left.start, left.len()) {
+                    Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Err(error),
+                    Ok(0) | Err(_) => return Ok((seqno + 1, left.len())),
+                    Ok(sent) => left.start += sent,
+                }
+            }
+        }
+    }
+    Ok((seqnos.end, 0))
+}
+
+/// Sends `reply` and all packets with one call, and returns the bytes that the socket did not
+/// accept at once. Sends nothing and returns `None` if a file can't be read.
 #[pyfunction]
-pub fn send_ranges(
+pub fn send_at_once(
     py: Python,
     socket: RawFd,
-    head: &[u8],
-    ranges: [Range; 2],
-    tail: &[u8],
+    files: Files,
+    packets: Fields,
+    reply: &[u8],
 ) -> Option<Vec<u8>> {
     py.detach(|| {
-        let mut all = Vec::with_capacity(head.len() + ranges[0].2 + ranges[1].2 + tail.len());
-        all.extend_from_slice(head);
-        for (file, offset, count) in ranges.into_iter().filter(|range| range.2 > 0) {
-            read_at(file, offset, count, &mut all)?;
-        }
-        all.extend_from_slice(tail);
+        let mut all = reply.to_vec();
+        ReadPackets::from(packets).write_all(files, &mut all)?;
         Some(send_now(socket, &all).to_vec())
     })
 }

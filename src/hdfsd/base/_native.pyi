@@ -89,7 +89,7 @@ def chunk_crcs(kind: int, chunk_bytes: int, data: bytes | bytearray | memoryview
 
 _Lengths: TypeAlias = tuple[int, int, bytes]
 _Connection: TypeAlias = tuple[int, memoryview, int, int]
-_FileRange: TypeAlias = tuple[int, int, int]
+_ReadPackets: TypeAlias = tuple[int, int, int, int, int, int]
 
 class Relay:
     def __init__(
@@ -149,11 +149,12 @@ def encode_report(
     entries: Iterable[tuple[int, int, int, int]], buffer_bytes: int
 ) -> tuple[int, list[bytes]]: ...
 def send_packets(
-    socket: int, packets: list[tuple[bytes, _FileRange, _FileRange]]
+    socket: int, files: tuple[int, int], packets: _ReadPackets, first: int, stop: int
 ) -> tuple[int, int]: ...
-def send_ranges(
-    socket: int, head: bytes, ranges: tuple[_FileRange, _FileRange], tail: bytes
+def send_at_once(
+    socket: int, files: tuple[int, int], packets: _ReadPackets, reply: bytes
 ) -> bytes | None: ...
+def await_sockets(sockets: tuple[int, int], limit_ms: int) -> list[bool]: ...
 
 class Sockets:
     is_queueing: bool

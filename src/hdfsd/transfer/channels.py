@@ -20,8 +20,9 @@ from hdfsd.transfer.handshake import AesKeys
 from hdfsd.transfer.watched_socket import WatchedSocket
 from hdfsd.wire.packets import PACKET_BYTES_MAX, BytesLike
 
-PIECE_BYTES = 256 << 10
-"""The most bytes that are encrypted in one call. A piece and its result stay in the CPU's cache."""
+PIECE_BYTES = 260 << 10
+"""The most bytes that are encrypted in one call: four packets with their checksums. A piece and its
+result stay in the CPU's cache."""
 FRAME_DATA_BYTES = (64 << 10) - 32
 """The most data in a sent frame, which then fits the default buffer size of RFC 2831."""
 FRAME_BYTES_MAX = PACKET_BYTES_MAX + (64 << 10)

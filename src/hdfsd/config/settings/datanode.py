@@ -96,6 +96,7 @@ class TransferSettings:
     drops_read_pages: bool = setting("dfs.datanode.drop.cache.behind.reads")
     erasure: ErasureSettings = field(default_factory=ErasureSettings)
     leaves_hanging_writes: bool = False
+    readahead_bytes: int = setting("dfs.datanode.readahead.bytes")
 
     @classmethod
     def from_configuration(cls, conf: Configuration) -> TransferSettings:

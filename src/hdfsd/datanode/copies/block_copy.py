@@ -14,7 +14,7 @@ from hdfsd.base.ids import Block
 from hdfsd.datanode.namenodes.messages import extended_block_message
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.transfer.peers import Peers
-from hdfsd.datanode.transfer.sender import COPY_PACKET_BYTES, BlockSender, Range
+from hdfsd.datanode.transfer.sender import BlockSender, Range
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.store import ReplicaSnapshot, Store
 from hdfsd.security.tokens.block_tokens import AccessMode
@@ -45,7 +45,7 @@ class BlockCopy:
                 snapshot,
                 span,
                 with_checksums=True,
-                packet_bytes=COPY_PACKET_BYTES,
+                readahead_bytes=peers.settings.readahead_bytes,
                 # A client that rebuilds its pipeline waits for the copy.
                 throttle=None if client else peers.limits.transfers,
                 # The receiver would only drop a damaged copy, and nobody would learn the cause.

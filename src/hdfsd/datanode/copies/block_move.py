@@ -19,7 +19,7 @@ from hdfsd.datanode.replicas.hang_rules import WriteRole
 from hdfsd.datanode.replicas.replica import check_length, check_movable
 from hdfsd.datanode.replicas.space import RAM_DISK
 from hdfsd.datanode.transfer.peers import OPERATION_ERRORS, Peers, checksum_of, op_reply, reason_of
-from hdfsd.datanode.transfer.sender import COPY_PACKET_BYTES, BlockSender, Range
+from hdfsd.datanode.transfer.sender import BlockSender, Range
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.open_replicas import Writer
 from hdfsd.datanode.volumes.store import Store
@@ -72,7 +72,7 @@ class BlockMove:
                 snapshot,
                 Range.of(snapshot, 0, snapshot.replica.on_disk),
                 with_checksums=True,
-                packet_bytes=COPY_PACKET_BYTES,
+                readahead_bytes=self._peers.settings.readahead_bytes,
                 throttle=throttle,
                 verifies=True,
             )

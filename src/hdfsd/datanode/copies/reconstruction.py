@@ -23,7 +23,8 @@ from hdfsd.datanode.replicas.dataset import Reconstructor
 from hdfsd.datanode.replicas.repair_pace import BLOCK_COST_BYTES
 from hdfsd.datanode.transfer.peers import OPERATION_ERRORS, Peers
 from hdfsd.datanode.transfer.port_pools import PortPool
-from hdfsd.datanode.transfer.sender import COPY_PACKET_BYTES
+from hdfsd.datanode.transfer.read_packets import PACKET_BYTES
+from hdfsd.datanode.transfer.sender import BATCH_BYTES
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.erasure.coder import UnitsDisagree
 from hdfsd.erasure.layout import layout_of
@@ -227,12 +228,16 @@ class _UnitWriter:
         self._stream.send(operation(Op.WRITE_BLOCK, self._request))
 
     def write(self, data: bytearray) -> None:
-        packet_bytes = self._checksum.whole_chunks(COPY_PACKET_BYTES)
+        checksum = self._checksum
+        packet_bytes = checksum.whole_chunks(PACKET_BYTES)
+        crcs, batch = checksum.crcs(data), list[bytes | memoryview]()
         for start in range(0, len(data), packet_bytes):
-            part = memoryview(data)[start : start + packet_bytes]
-            crcs = self._checksum.crcs(part)
-            self._stream.send_more(self._header(len(part), len(crcs)) + crcs)
-            self._stream.send(part)
+            end = min(start + packet_bytes, len(data))
+            own = crcs[checksum.crcs_bytes(start) : checksum.crcs_bytes(end)]
+            batch += self._header(end - start, len(own)), own, memoryview(data)[start:end]
+            if end == len(data) or end // BATCH_BYTES > start // BATCH_BYTES:
+                self._stream.send(b"".join(batch))
+                batch.clear()
 
     def finish(self) -> None:
         """Sends the last packet, and waits until the target has handled it."""

@@ -58,7 +58,7 @@ from hdfsd.datanode.transfer.peers import (
     wall_ms,
 )
 from hdfsd.datanode.transfer.port_pools import PortPool, PortPools
-from hdfsd.datanode.transfer.sender import READ_PACKET_BYTES, SHORT_READ_BYTES, BlockSender, Range
+from hdfsd.datanode.transfer.sender import SHORT_READ_BYTES, BlockSender, Range
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.transfer.waiting_writers import DueReply
 from hdfsd.datanode.volumes.store import ReplicaSnapshot, Store
@@ -86,7 +86,7 @@ TRANSFER_DESCRIPTORS = 3
 LARGE_BUFFERS_MAX = 16
 """Once this many transfers are running, new ones get small buffers."""
 LONG_READ_BYTES = 256 << 10
-"""Only reads longer than this leave the page cache under dfs.datanode.drop.cache.behind.reads."""
+"""Only reads longer than this are read ahead or leave the page cache, unless the client asks."""
 READ_WAIT_ATTEMPTS = 30
 READ_WAIT_MS = 100
 """The pause while a read waits for missing bytes. A reader may ask for bytes that have not reached
@@ -431,7 +431,7 @@ class Xceiver:
                 snapshot,
                 span,
                 with_checksums=request.sendChecksums,
-                packet_bytes=READ_PACKET_BYTES,
+                readahead_bytes=self._readahead_bytes(request.cachingStrategy, span),
                 throttle=self._peers.limits.reads,
             )
             activity, opened_ns = self._peers.activity, time.monotonic_ns()
@@ -450,6 +450,11 @@ class Xceiver:
             if span.length and drops_pages(request.cachingStrategy, default=is_long):
                 snapshot.files.drop_pages(span.start, span.length)
             snapshot.files.close()
+
+    def _readahead_bytes(self, wish: data_transfer.CachingStrategyProto, span: Range) -> int:
+        if wish.HasField("readahead"):
+            return wish.readahead
+        return self._settings.readahead_bytes if span.length > LONG_READ_BYTES else 0
 
     def _read_status(self, snapshot: ReplicaSnapshot) -> bool:
         status = self._stream.message(data_transfer.ClientReadStatusProto).status

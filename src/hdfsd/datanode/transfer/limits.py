@@ -22,7 +22,7 @@ SLEEP_S = 0.2
 """The longest sleep, after which a waiting transfer notices an interruption or a new limit."""
 SLOW_BYTES_PER_S = 16 << 20
 SLOW_PACKET_BYTES = 64 << 10
-"""The packet size below SLOW_BYTES_PER_S, where a peer might time out waiting for a large one."""
+"""The batch size below SLOW_BYTES_PER_S, where a peer might time out waiting for a large one."""
 REPAIR_BURST_S = 0.02
 """The unused time that repairs save up. A longer burst would delay clients."""
 
@@ -52,7 +52,7 @@ class Throttle:
         return self._then is None and not self.is_limited()
 
     def packet_bytes(self, usual: int) -> int:
-        """Returns the size of packets that suits the limit."""
+        """Returns the size of a batch of packets that suits the limit."""
         return SLOW_PACKET_BYTES if 0 < self._rate() < SLOW_BYTES_PER_S else usual
 
     def pace(self, count: int, check: Callable[[], None] = _carry_on) -> None:

@@ -1,7 +1,7 @@
 """Adapter. Sends a range of a replica as packets: checksums from the meta file, data by sendfile.
 
-Packets are large, so that a megabyte costs only a few system calls; every client accepts packets of
-up to 16 MiB. Source: Hadoop's BlockSender.
+Packets have Hadoop's size, but are read, verified, throttled and encrypted in batches.
+Source: Hadoop's BlockSender.
 
 The answer to operation 81 names the checksum and `chunkOffset`, the requested offset rounded down
 to a chunk. Data starts there and ends with the chunk that holds the last byte. After the last
@@ -12,25 +12,24 @@ range beyond the end of the replica and an unknown replica are answered with ERR
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import lru_cache, partial
 
 from hdfsd.base import native
 from hdfsd.base.errors import CorruptData, IOFault
 from hdfsd.datanode.transfer.limits import Throttle
-from hdfsd.datanode.transfer.stream import ReplicaStream, StoredPacket
+from hdfsd.datanode.transfer.read_packets import PACKET_BYTES, ReadPackets
+from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.store import ReplicaSnapshot
 from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
 from hdfsd.wire.framing import varint
 from hdfsd.wire.messages import data_transfer
-from hdfsd.wire.packets import Status, delimited, packet_header
+from hdfsd.wire.packets import Status, delimited
 
-READ_PACKET_BYTES = 1 << 20
-COPY_PACKET_BYTES = 256 << 10
-"""The packet size for copies to other DataNodes, whose buffers are sized for the packets of
-clients."""
+BATCH_BYTES = 256 << 10
+"""The data that Python handles at a time. It stays in the processor's cache meanwhile."""
 SHORT_READ_BYTES = 128 << 10
 """Up to this length, copying the data is cheaper than the extra system calls of sendfile."""
-RUN_PACKETS = 32
+RUN_PACKETS = 512
 """The number of packets that the extension sends at a time. A new limit applies after them."""
 
 
@@ -69,20 +68,26 @@ class BlockSender:
         span: Range,
         *,
         with_checksums: bool,
-        packet_bytes: int,
+        packet_bytes: int = PACKET_BYTES,
         throttle: Throttle | None = None,
         verifies: bool = False,
+        readahead_bytes: int = 0,
     ) -> None:
         """Prepares the transfer. With `verifies`, a finalized replica is verified on the way."""
         self._throttle = throttle
         self._verifies = verifies
-        if throttle is not None:
-            packet_bytes = throttle.packet_bytes(packet_bytes)
         self._snapshot = snapshot
         self.span = span
         self._with_checksums = with_checksums
-        step = snapshot.files.checksum.bytes_per_checksum
-        self._packet_bytes = max(step, packet_bytes - packet_bytes % step)
+        stored = snapshot.files.checksum
+        self._packets = ReadPackets(
+            span.start,
+            span.end,
+            stored.whole_chunks(packet_bytes),
+            stored.bytes_per_checksum,
+            stored.crc_bytes if with_checksums else 0,
+            max(0, min(readahead_bytes, span.length)),
+        )
 
     @property
     def checksum(self) -> ChunkChecksum:
@@ -100,7 +105,7 @@ class BlockSender:
         """Sends the successful reply to a read request, followed by the packets."""
         checksum, offset = self.checksum, varint(self.span.start)
         reply = _before_offset(checksum.kind, checksum.bytes_per_checksum, len(offset)) + offset
-        is_short = 0 < self.span.length <= min(SHORT_READ_BYTES, self._packet_bytes)
+        is_short = 0 < self.span.length <= SHORT_READ_BYTES
         if not (is_short and self._is_free()):
             stream.send_more(reply)
             self.send(stream)
@@ -118,31 +123,28 @@ class BlockSender:
             and stream.is_plain
             and not self._snapshot.last_crc
             and self._snapshot.files.on_timed is None
-            and self._is_free()
         )
 
     def _send_short(self, stream: ReplicaStream, reply: bytes) -> None:
-        """Sends the reply, a single data packet and the empty last packet with one system call."""
+        """Sends the reply and all packets with one system call."""
         at, count = self.span.start, self.span.length
         try:
             crcs, data = self._crcs(at, count), self._snapshot.files.read(at, count)
         except (OSError, CorruptData):
             stream.send(reply)  # Without a reply, the client would blame a stale connection.
             raise
-        head = packet_header(offset=at, seqno=0, data_bytes=count, crcs_bytes=len(crcs), last=False)
-        last = packet_header(offset=at + count, seqno=1, data_bytes=0, crcs_bytes=0, last=True)
-        stream.send(b"".join((reply, head, crcs, data, last)))
+        packets, rest = self._packets, memoryview(data)
+        parts: list[bytes | memoryview] = [reply]
+        for head, size in packets.heads(0, packets.total, crcs):
+            parts += head, rest[:size]
+            rest = rest[size:]
+        stream.send(b"".join((*parts, packets.last())))
 
     def _send_at_once(self, stream: ReplicaStream, reply: bytes) -> bool:
         """Works like `_send_short` with one call of the native extension. Returns False, with
         nothing sent, if the files can't be read."""
-        header, crcs, data = self._stored_packet(0)
-        unsent = native.extension.send_ranges(
-            stream.fileno(),
-            reply + header,
-            (crcs, data),
-            packet_header(offset=self.span.end, seqno=1, data_bytes=0, crcs_bytes=0, last=True),
-        )
+        files = self._snapshot.files.data, self._snapshot.files.meta
+        unsent = native.extension.send_at_once(stream.fileno(), files, self._packets, reply)
         if unsent:
             stream.send(unsent)
         return unsent is not None
@@ -150,45 +152,43 @@ class BlockSender:
     def send(self, stream: ReplicaStream) -> None:
         """Sends all data packets and the empty last packet. Raises LinkError, OSError, or
         CorruptData if checksums are missing; the peer then receives fewer bytes than it expects."""
-        seqno, total, end = 0, -(-self.span.length // self._packet_bytes), self.span.end
-        while seqno < total:
-            run = range(seqno, min(seqno + RUN_PACKETS, total))
-            if self._is_ordinary(stream) and (sent := self._send_run(stream, run)):
-                seqno += sent
-            else:
-                self._send_packet(stream, seqno)
-                seqno += 1
-        stream.send(packet_header(offset=end, seqno=total, data_bytes=0, crcs_bytes=0, last=True))
+        packets, first = self._packets, 0
+        while first < packets.total:
+            if self._is_free() and self._is_ordinary(stream):
+                stop = min(first + RUN_PACKETS, packets.total)
+                if (first := self._send_run(stream, first, stop)) == stop:
+                    continue
+            first = self._send_batch(stream, first)
+        stream.send(packets.last())
 
-    def _stored_packet(self, seqno: int) -> StoredPacket:
-        files, at = self._snapshot.files, self.span.start + seqno * self._packet_bytes
-        count = min(self._packet_bytes, self.span.end - at)
-        crcs_bytes = files.checksum.crcs_bytes(count) if self._with_checksums else 0
-        return (
-            packet_header(
-                offset=at, seqno=seqno, data_bytes=count, crcs_bytes=crcs_bytes, last=False
-            ),
-            (files.meta, files.checksum.crc_offset(at), crcs_bytes),
-            (files.data, at, count),
-        )
-
-    def _send_run(self, stream: ReplicaStream, seqnos: range) -> int:
-        """Sends packets without the GIL, and returns how many were sent."""
-        packets = list(map(self._stored_packet, seqnos))
-        begun, missing = stream.send_packets(packets)
+    def _send_run(self, stream: ReplicaStream, first: int, stop: int) -> int:
+        """Sends packets without the GIL, and returns the first one that was not sent."""
+        files, packets = self._snapshot.files, self._packets
+        reached, missing = stream.send_natively((files.data, files.meta), packets, first, stop)
         if missing:  # Repeating the call shows whether the disk or the connection has failed.
-            _, _, (_, at, count) = packets[begun - 1]
-            self._snapshot.files.send(stream.send_file, at + count - missing, missing)
-        return begun
+            at, count = packets.data(first, reached)
+            files.send(stream.send_file, at + count - missing, missing)
+        return reached
 
-    def _send_packet(self, stream: ReplicaStream, seqno: int) -> None:
-        header, _, (_, at, count) = self._stored_packet(seqno)
-        if self._throttle is not None:
-            self._throttle.pace(count, stream.check_interrupted)
+    def _send_batch(self, stream: ReplicaStream, first: int) -> int:
+        """Sends a few packets, and returns the first one that was not sent."""
+        files, packets, throttle = self._snapshot.files, self._packets, self._throttle
+        batch_bytes = throttle.packet_bytes(BATCH_BYTES) if throttle else BATCH_BYTES
+        stop = min(first + max(1, batch_bytes // packets.packet_bytes), packets.total)
+        at, count = packets.data(first, stop)
+        if throttle is not None:
+            throttle.pace(count, stream.check_interrupted)
         if self._verifies:
-            self._snapshot.files.read_verified(at, count)
-        stream.send_more(header + self._crcs(at, count))
-        self._snapshot.files.send(stream.send_file, at, count)
+            files.read_verified(at, count)
+        if self._is_ordinary(stream):
+            first = self._send_run(stream, first, stop)
+        if first < stop:
+            for ahead in packets.ahead_of(first, stop):
+                files.read_ahead(*ahead)
+            at, count = packets.data(first, stop)
+            heads = packets.heads(first, stop, self._crcs(at, count))
+            files.send(partial(stream.send_packets, heads), at, count)
+        return stop
 
     def _crcs(self, offset: int, count: int) -> bytes:
         if not self._with_checksums:

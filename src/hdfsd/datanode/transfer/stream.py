@@ -8,25 +8,21 @@ import socket
 from hdfsd.base import native
 from hdfsd.base.errors import LinkError
 from hdfsd.datanode.replicas.volume_health import is_read_failure
+from hdfsd.datanode.transfer.read_packets import ReadPackets
 from hdfsd.transfer import stream
-from hdfsd.transfer.channels import PIECE_BYTES, UnprovenChannel, timeval
-
-FileRange = tuple[int, int, int]
-"""A descriptor, an offset and a number of bytes."""
-StoredPacket = tuple[bytes, FileRange, FileRange]
-"""The header of a packet, with the places of its checksums and its data."""
+from hdfsd.transfer.channels import UnprovenChannel, timeval
 
 
 class ReplicaStream(stream.Stream):
     """A data connection for a transfer thread of a DataNode."""
 
-    __slots__ = ("_is_local", "_piece", "is_interrupted")
+    __slots__ = ("_batch", "_is_local", "is_interrupted")
 
     def __init__(
         self, sock: socket.socket, peer: str, timeout_ms: int, *, is_crowded: bool = False
     ) -> None:
         super().__init__(sock, peer, timeout_ms, is_crowded=is_crowded)
-        self._piece: memoryview | None = None
+        self._batch: memoryview | None = None
         self._is_local: bool | None = None
         self.is_interrupted = False
 
@@ -68,11 +64,8 @@ class ReplicaStream(stream.Stream):
         return self._channel is self._sock
 
     def send_file(self, descriptor: int, offset: int, count: int) -> None:
-        """Sends bytes of a file, without copying them unless the connection is protected. Raises
-        LinkError, also if the file is too short, and OSError if its disk fails."""
-        if not self.is_plain:
-            self._send_pieces(descriptor, offset, offset + count)
-            return
+        """Sends bytes of a file unprotected, without copying them. Raises LinkError, also if the
+        file is too short, and OSError if its disk fails."""
         sock, end = self._sock.fileno(), offset + count
         try:
             while offset < end:
@@ -87,22 +80,42 @@ class ReplicaStream(stream.Stream):
                 raise
             raise LinkError(f"{self.peer}: {error}") from error
 
-    def send_packets(self, packets: list[StoredPacket]) -> tuple[int, int]:
+    def send_natively(
+        self, files: tuple[int, int], packets: ReadPackets, first: int, stop: int
+    ) -> tuple[int, int]:
         """Lets the extension send packets unprotected, until a file can't be read. Returns the
-        number of packets begun, and the bytes that the last one lacks. Raises LinkError."""
+        first packet not begun, and the bytes that the one before lacks. Raises LinkError."""
         try:
-            return native.extension.send_packets(self.fileno(), packets)
+            return native.extension.send_packets(self.fileno(), files, packets, first, stop)
         except BlockingIOError:
             raise self.stalled() from None
         except OSError as error:
             raise LinkError(f"{self.peer}: {error}") from error
 
-    def _send_pieces(self, descriptor: int, offset: int, end: int) -> None:
-        if self._piece is None:
-            self._piece = self._borrow()[:PIECE_BYTES]
-        while offset < end:
-            count = os.preadv(descriptor, [self._piece[: end - offset]], offset)
-            if count == 0:
-                raise LinkError(f"the file ended {end - offset} bytes too early")
-            self.send(self._piece[:count])
-            offset += count
+    def send_packets(
+        self, heads: list[tuple[bytes, int]], descriptor: int, offset: int, count: int
+    ) -> None:
+        """Sends a range of a file as packets, each given by the bytes before its data and the
+        length of that data. Raises the errors of `send_file`."""
+        if self.is_plain:
+            for head, size in heads:
+                self.send_more(head)
+                self.send_file(descriptor, offset, size)
+                offset += size
+            return
+        batch, gaps, at = self._space(count + sum(len(head) for head, _ in heads)), [], 0
+        for head, size in heads:
+            batch[at : at + len(head)] = head
+            at += len(head) + size
+            gaps.append(batch[at - size : at])
+        if (found := os.preadv(descriptor, gaps, offset)) < count:
+            os.pread(descriptor, 1, offset + found)  # A bad sector raises its error only now.
+            raise LinkError(f"the file ended {count - found} bytes too early")
+        self.send(batch)
+
+    def _space(self, count: int) -> memoryview:
+        if self._batch is None:
+            self._batch = self._borrow()
+        if count > len(self._batch):  # Only extreme sizes of a chunk need this much.
+            self._batch = memoryview(bytearray(count))
+        return self._batch[:count]

@@ -55,6 +55,7 @@ class FileCalls:
 
     O_RDONLY = O_WRONLY = O_RDWR = O_CLOEXEC = O_DIRECTORY = POSIX_FADV_DONTNEED = 0
     O_CREAT, O_EXCL, O_TRUNC = 1, 2, 4
+    POSIX_FADV_WILLNEED = 1
 
     def __init__(self, disk: VolumeDisk, threads: Threads, sockets: Sockets) -> None:
         self._disk = disk
@@ -187,8 +188,9 @@ class FileCalls:
     def pread(self, number: int, count: int, offset: int) -> bytes:
         return self._file(number).read(offset, count, self._open[number].path)
 
-    def posix_fadvise(self, number: int, *advice: int) -> None:
-        self._disk.evict(self._file(number))
+    def posix_fadvise(self, number: int, offset: int, count: int, advice: int) -> None:
+        if advice == self.POSIX_FADV_DONTNEED:
+            self._disk.evict(self._file(number))
 
     def sendfile(self, socket: int, number: int, offset: int, count: int) -> int:
         data = self.pread(number, count, offset)

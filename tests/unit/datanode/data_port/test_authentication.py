@@ -21,6 +21,7 @@ from hdfsd.config.replicas.data_port import DataPortSecurity
 from hdfsd.datanode.data_port.admission import UNPROVEN_MIN
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.block_change import BlockStatus
+from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.security.tokens.block_tokens import AccessMode
 from hdfsd.transfer.channels import UNPROVEN_BYTES_MAX
 from hdfsd.transfer.handshake import MAGIC, SaslMessage
@@ -69,6 +70,10 @@ def test_all_transfers_work_and_privacy_hides_the_data(
 
     monkeypatch.setattr(socket.socket, "sendall", recorded)
     monkeypatch.setattr(os, "sendfile", lambda *args: sent_files.append(1) or sendfile(*args))
+    natively = ReplicaStream.send_natively
+    monkeypatch.setattr(
+        ReplicaStream, "send_natively", lambda *args: sent_files.append(1) or natively(*args)
+    )
     cluster = start(name, 4)
     first, _, copied, moved = cluster.nodes
     del cluster.pipeline[2:]
@@ -113,6 +118,10 @@ def test_expired_tokens_are_replaced_without_blaming_a_datanode(start: Start, na
 
 @pytest.mark.parametrize("name", ["tokens", "key and aes"])
 def test_a_pipeline_is_recovered_after_the_keys_have_changed(start: Start, name: str) -> None:
+    natively = ReplicaStream.send_natively
+    monkeypatch.setattr(
+        ReplicaStream, "send_natively", lambda *args: sent_files.append(1) or natively(*args)
+    )
     cluster = start(name, 4)
     client = cluster.client(replace_datanode="ALWAYS")
     with FileWriter(cluster, client, FILE) as writer:

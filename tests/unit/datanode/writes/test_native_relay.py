@@ -89,7 +89,6 @@ def test_random_packets_have_the_same_effects_without_the_extension(
 ) -> None:
     nodes = [lab.start() for _ in range(count)]
     monkeypatch.setattr(xceiver, "LARGE_BUFFERS_MAX", 0)  # Some packets exceed a small buffer.
-    monkeypatch.setattr(xceiver, "READ_PACKET_BYTES", 200_000)
     monkeypatch.setattr(sender, "RUN_PACKETS", 3)
     for seed in (*range(6), *LARGE_SEEDS):
         with monkeypatch.context() as patch:
@@ -160,7 +159,7 @@ def test_python_repeats_the_failed_call_of_a_long_read(
     )
     with pytest.raises(LinkError, match="closed the connection"):
         lab.read(node, lab.block(), 0, 3 << 20)
-    assert repeated == ([(3 << 19, 1 << 19)] if lost == "data" else [])
+    assert repeated == ([(3 << 19, 1 << 16)] if lost == "data" else [])
 
 
 def is_cached(descriptor: int) -> bool:
