@@ -1,14 +1,13 @@
 """Adapter. Reads units of a block group from their DataNodes, and decodes other units from them.
 
 Each source is asked for its whole range at once, and sends as far ahead as the buffers of its
-connection allow. A few threads receive and verify the bytes of a step, which costs far more than
-decoding them. Source: Hadoop's StripedReader.
+connection allow. Each source has a thread that connects, receives and verifies, so that their
+round trips overlap. Source: Hadoop's StripedReader.
 """
 
 from __future__ import annotations
 
 import logging
-import os
 import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -38,7 +37,6 @@ from hdfsd.wire.packets import (
 )
 
 log = logging.getLogger(__name__)
-RECEIVING_THREADS = min(4, os.cpu_count() or 1)
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +65,7 @@ class UnitReader:
         self.source = source
         self._at, self._end = start, end
         self._checksum: ChunkChecksum | None = None
-        self._unread = memoryview(b"")
+        self._unread = self._gathered = memoryview(b"")
         request = data_transfer.OpReadBlockProto(offset=start, len=end - start)
         request.header.baseHeader.CopyFrom(source.header())
         request.header.clientName = ""
@@ -96,7 +94,7 @@ class UnitReader:
         joined = bytearray()
         while self._at < end:
             if not self._unread:
-                self._unread = self._next_data(deadline_s)
+                self._unread = self._next_data(end, deadline_s)
             part, self._unread = self._unread[: end - self._at], self._unread[end - self._at :]
             self._at += len(part)
             if self._at == end and not joined:
@@ -104,19 +102,27 @@ class UnitReader:
             joined += part
         return joined
 
-    def _next_data(self, deadline_s: float) -> memoryview:
-        packet, view, checksum = self._next_packet(deadline_s), self.stream.view, self.checksum()
-        data, crcs = (
-            view[packet.data_start : packet.end],
-            view[packet.crcs_start : packet.data_start],
-        )
-        skipped = self._at - packet.offset_in_block
-        if not 0 <= skipped < len(data) or len(crcs) != checksum.crcs_bytes(len(data)):
-            raise PeerError(f"packet {packet.seqno} does not continue at offset {self._at}")
-        if (bad := checksum.first_mismatch(data, crcs)) is not None:
-            at = packet.offset_in_block + bad * checksum.bytes_per_checksum
+    def _next_data(self, end: int, deadline_s: float) -> memoryview:
+        """Gathers the packets up to `end` or to an incomplete chunk, and verifies them together."""
+        checksum, crcs, size, start = self.checksum(), bytearray(), 0, self._at
+        while start + size < end and not size % checksum.bytes_per_checksum:
+            packet, view = self._next_packet(deadline_s), self.stream.view
+            offset, count = packet.offset_in_block, packet.data_bytes
+            if not size and offset <= start < offset + count:
+                start = offset
+            has_crcs = packet.data_start - packet.crcs_start == checksum.crcs_bytes(count)
+            if offset != start + size or not count or not has_crcs:
+                raise PeerError(f"packet {packet.seqno} does not continue at offset {start + size}")
+            if size + count > len(self._gathered):
+                larger = memoryview(bytearray(end - start + count))
+                larger[:size], self._gathered = self._gathered[:size], larger
+            self._gathered[size : size + count] = view[packet.data_start : packet.end]
+            crcs += view[packet.crcs_start : packet.data_start]
+            size += count
+        if (bad := checksum.first_mismatch(self._gathered[:size], crcs)) is not None:
+            at = start + bad * checksum.bytes_per_checksum
             raise BadChecksum(f"the checksum of the chunk at {at} is wrong")
-        return data[skipped:]
+        return self._gathered[self._at - start : size]
 
     def _next_packet(self, deadline_s: float) -> Packet:
         stream = self.stream
@@ -159,7 +165,7 @@ class UnitDecoder:
         self._readers: dict[int, UnitReader] = {}
         self._reasons: dict[str, str] = {}
         self._at = 0
-        self._threads = ThreadPoolExecutor(RECEIVING_THREADS, "unit-reader")
+        self._threads = ThreadPoolExecutor(self._needed + 1, "unit-reader")
 
     def checksum(self) -> ChunkChecksum:
         """Connects to the sources, and returns their type of checksum."""
@@ -219,18 +225,28 @@ class UnitDecoder:
         self._open(self._slow, self._needed, self._peers.settings.timeout_ms)
 
     def _open(self, sources: list[Source], count: int, timeout_ms: int) -> None:
-        while len(self._readers) < count:
-            source = next((one for one in sources if one.index not in self._readers), None)
-            if source is None:
-                return
-            sources.remove(source)
+        def connect(source: Source) -> UnitReader:
             end = min(source.unit.num_bytes, self._length)
-            try:
-                reader = UnitReader(self._peers, source, min(self._at, end), end, timeout_ms)
-            except HdfsdError as error:
-                self._give_up(source, error)
-            else:
-                self._readers[source.index] = reader
+            return UnitReader(self._peers, source, min(self._at, end), end, timeout_ms)
+
+        while chosen := self._take(sources, count - len(self._readers)):
+            attempts = [self._threads.submit(connect, source) for source in chosen]
+            wait(attempts)
+            for source, attempt in zip(chosen, attempts):
+                try:
+                    self._readers[source.index] = attempt.result()
+                except HdfsdError as error:
+                    self._give_up(source, error)
+
+    def _take(self, sources: list[Source], count: int) -> list[Source]:
+        """Removes and returns the first sources of up to `count` units that are not being read."""
+        chosen: dict[int, Source] = {}
+        for source in list(sources):
+            is_new = source.index not in self._readers and source.index not in chosen
+            if is_new and len(chosen) < count:
+                chosen[source.index] = source
+                sources.remove(source)
+        return list(chosen.values())
 
     def _give_up(self, source: Source, error: HdfsdError) -> None:
         log.warning("can't decode %s from %s: %s", self._group, source, error)
