@@ -14,6 +14,7 @@ import time
 
 from hdfsd.base.ids import BlockId
 from hdfsd.datanode.disk.volume import Volume
+from hdfsd.datanode.replicas.hang_rules import WATCH_S
 from hdfsd.datanode.replicas.volume_health import is_read_failure
 from hdfsd.datanode.volumes.store import Store
 
@@ -72,12 +73,14 @@ class VolumeChecker:
             if self._stopping.is_set():
                 return
             unreadable = errors.take()
-            volume.calls.state.check_began(began_s := time.monotonic())
+            state, now_s = volume.calls.state, time.monotonic()
+            began_s = state.watch(now_s)
+            state.check_began(now_s)
             if reason := self._check(volume):
                 self._store.fail_volume(volume, reason)
                 volume.close()
                 return
-            volume.calls.state.check_ended(time.monotonic() - began_s)
+            state.check_ended(state.watch(time.monotonic()) - began_s)
             if unreadable:
                 self._mark(volume, unreadable)
             if volume.calls.hung_s():
@@ -116,7 +119,10 @@ class VolumeChecker:
             # The process can't start a thread: this says nothing about the disk.
             log.warning("can't check %s: %s", volume.path, error)
             return ""
-        thread.join(self._timeout_ms / 1000)
+        watch = volume.calls.state.watch
+        end_s = watch(time.monotonic()) + self._timeout_ms / 1000
+        while thread.is_alive() and watch(time.monotonic()) < end_s:
+            thread.join(WATCH_S)
         if not found:
             return (
                 f"{volume.path}: the check took longer than {self._timeout_ms} ms "

@@ -61,3 +61,16 @@ def test_the_role_follows_from_the_place_in_the_pipeline(
 
 def test_a_unit_is_not_taken_for_the_only_replica() -> None:
     assert role_in_pipeline(nodes=1, later_nodes=0, is_new=True, is_unit=True) is WriteRole.UNIT
+
+
+def test_delays_of_the_datanode_do_not_count_against_the_disk() -> None:
+    state = HangState(2.5)
+    state.watch(0)
+    state.check_began(0)
+    for now_s in range(10, 110, 10):
+        assert state.hung_s(now_s) == 0
+        state.watch(now_s)
+    for step in range(300):
+        state.watch(100 + step / 100)
+    assert state.hung_s(103) == pytest.approx(3.5)
+    assert 3.5 < state.hung_s(999) < 3.6
