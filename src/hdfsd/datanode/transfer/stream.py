@@ -16,7 +16,7 @@ from hdfsd.transfer.channels import UnprovenChannel, timeval
 class ReplicaStream(stream.Stream):
     """A data connection for a transfer thread of a DataNode."""
 
-    __slots__ = ("_batch", "_is_local", "is_interrupted")
+    __slots__ = ("_batch", "_is_local", "is_crowded", "is_interrupted")
 
     def __init__(
         self, sock: socket.socket, peer: str, timeout_ms: int, *, is_crowded: bool = False
@@ -24,6 +24,7 @@ class ReplicaStream(stream.Stream):
         super().__init__(sock, peer, timeout_ms, is_crowded=is_crowded)
         self._batch: memoryview | None = None
         self._is_local: bool | None = None
+        self.is_crowded = is_crowded
         self.is_interrupted = False
 
     @property

@@ -21,6 +21,8 @@ from hdfsd.datanode.writes.packet_writer import BadChecksum, PacketWriter
 from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.packets import PACKET_BYTES_MAX, Packet, Status, packet_bytes_wanted, scan_packet
 
+WAIT_S_MAX = 3600
+
 
 class BlockReceiver:
     """The transfer of one block through this node."""
@@ -57,7 +59,6 @@ class BlockReceiver:
         """Whether a packet has arrived and more will follow. Only then may the extension relay."""
         self._upstream = upstream
         self._upstream_descriptor = upstream.fileno()
-        self._poll = _poll_of(upstream, mirror)
         self._answers = answers
         self._bytes_max = packet_bytes_max
         self._writer = PacketWriter(
@@ -94,10 +95,7 @@ class BlockReceiver:
             if not self._responder.over:
                 self._handle_packets()
             while not self._responder.over:
-                if self._has_native and self._can_relay() and self._relay():
-                    continue
-                if not self._responder.over:
-                    self._receive_next()
+                self._receive_next()
         except BadChecksum:
             self._responder.refuse(Status.ERROR_CHECKSUM, self._writer.seqno)
             raise
@@ -117,7 +115,8 @@ class BlockReceiver:
 
     def _can_relay(self) -> bool:
         return (
-            self._expects_ordinary
+            self._has_native
+            and self._expects_ordinary
             and self._files.allows_native_writes()
             and not self._is_paced()
             and self._responder.can_relay()
@@ -125,8 +124,7 @@ class BlockReceiver:
 
     def _relay(self) -> bool:
         """Lets the native extension relay packets for as long as it can, and then handles the
-        packets that it has left. Returns whether packets were both written and acknowledged, in
-        which case no neighbour's timeout needs a check."""
+        packets that it has left. Returns whether it has received any bytes."""
         outcome = self._responder.relay(self._bytes_max)
         if outcome.seqno is not None:
             self._writer.seqno = outcome.seqno
@@ -136,38 +134,40 @@ class BlockReceiver:
             self._handle_packets()
         if outcome.has_received:
             self._received_s = time.monotonic()
-        return outcome.seqno is not None and outcome.has_acknowledged
+        return outcome.has_received
 
     def _receive_next(self) -> None:
         """Waits for packets from upstream or acknowledgements from the next node, and handles
         them. Raises LinkError if the upstream node is silent for too long; a silent next node is
         treated as lost, and the client is notified."""
-        mirror = self._responder.mirror
-        if mirror is None or not self._answers:
+        mirror, can_relay = self._responder.mirror, self._can_relay()
+        # Among many writers, the last node also waits in `_readable`, because of its turnstile.
+        is_crowded = native.AVAILABLE and self._upstream.is_crowded
+        if not self._answers or (mirror is None and not (can_relay or is_crowded)):
             self._receive_packets()
             return
         responder, upstream = self._responder, self._upstream
         mirror_end_s, upstream_end_s = responder.mirror_deadline_s, math.inf
-        if self._last_received:
-            # After its last packet a client may close its side and still read acknowledgements.
-            self._poll = _poll_of(mirror)
-        else:
+        sockets = -1, mirror.fileno() if mirror else -1
+        # After its last packet a client may close its side and still read acknowledgements.
+        if not self._last_received:
+            sockets = self._upstream_descriptor, sockets[1]
             upstream_end_s = self._received_s + upstream.receive_limit_s
         end_s = min(mirror_end_s, upstream_end_s)
-        left_ms = None if end_s == math.inf else math.ceil((end_s - time.monotonic()) * 1000)
-        ready = self._poll.poll(left_ms and max(0, left_ms))
-        if (now_s := time.monotonic()) >= end_s:
-            if now_s >= mirror_end_s and mirror.fileno() not in dict(ready):
+        has_packets, has_acks = _readable(sockets, end_s - time.monotonic())
+        if (now_s := time.monotonic()) >= end_s and not (has_packets and has_acks):
+            # This thread may have waited long for its turn, which is no silence of a peer (P26).
+            has_packets, has_acks = _readable(sockets, 0)
+            if mirror is not None and now_s >= mirror_end_s and not has_acks:
                 responder.lose_mirror(mirror.silence())
-            elif now_s >= upstream_end_s and self._upstream_descriptor not in dict(ready):
+            elif now_s >= upstream_end_s and not has_packets:
                 raise upstream.silence()
-        for descriptor, _ in ready:
-            if responder.over:
-                return
-            if descriptor == self._upstream_descriptor:
+        if has_acks and not responder.over:
+            responder.receive_acks()
+        if has_packets and not responder.over:
+            is_relayed = can_relay and self._can_relay() and self._relay()
+            if not (is_relayed or responder.over):
                 self._receive_packets()
-            else:
-                responder.receive_acks()
 
     def _receive_packets(self) -> None:
         stream = self._upstream
@@ -199,8 +199,16 @@ class BlockReceiver:
             self._received_s = time.monotonic()
 
 
-def _poll_of(*streams: ReplicaStream | None) -> select.poll:
+def _readable(sockets: tuple[int, int], limit_s: float) -> list[bool]:
+    """Waits until a socket has data or has ended, and returns which ones do. A negative socket is
+    ignored, and the wait may end early. The extension returns through its turnstile, so that
+    thousands of writers can flush at the same moment."""
+    limit_ms = math.ceil(1000 * max(0, min(limit_s, WAIT_S_MAX)))
+    if native.AVAILABLE:
+        return native.extension.await_sockets(sockets, limit_ms)
     poll = select.poll()
-    for stream in filter(None, streams):
-        poll.register(stream.fileno(), select.POLLIN)
-    return poll
+    for descriptor in sockets:
+        if descriptor >= 0:
+            poll.register(descriptor, select.POLLIN)
+    ready = dict(poll.poll(limit_ms))
+    return [descriptor in ready for descriptor in sockets]

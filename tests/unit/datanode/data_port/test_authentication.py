@@ -118,10 +118,6 @@ def test_expired_tokens_are_replaced_without_blaming_a_datanode(start: Start, na
 
 @pytest.mark.parametrize("name", ["tokens", "key and aes"])
 def test_a_pipeline_is_recovered_after_the_keys_have_changed(start: Start, name: str) -> None:
-    natively = ReplicaStream.send_natively
-    monkeypatch.setattr(
-        ReplicaStream, "send_natively", lambda *args: sent_files.append(1) or natively(*args)
-    )
     cluster = start(name, 4)
     client = cluster.client(replace_datanode="ALWAYS")
     with FileWriter(cluster, client, FILE) as writer:

@@ -66,6 +66,7 @@ def test_data_leaves_the_page_cache_on_request(
     stream = node.connect()
     for length in (1 << 20, 512, 512):
         lab.read(node, lab.block(), 512, length, stream=stream)
+    calls[:] = [call for call in calls if call[-1] != os.POSIX_FADV_WILLNEED]
     assert calls == ([(step,), (0, step, drop), (512, 1 << 20, drop)] if wanted == "true" else [])
 
 

@@ -8,6 +8,7 @@ import mmap
 import os
 import random
 import socket
+import time
 from typing import Any
 
 import pytest
@@ -229,3 +230,19 @@ def test_a_replica_that_is_deleted_while_it_is_opened_is_not_served(
 
     monkeypatch.setattr(Volume, "open_complete", open_and_delete)
     assert "Replica not found" in lab.read(node, lab.block(), 0, 1000).reply.message
+
+
+def test_resting_writers_that_flush_together_are_served_by_the_extension(
+    lab: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """There are far more writers than places in the turnstile."""
+    node, write, calls = lab.start(timeout_ms=600_000), PacketWriter.write, []
+    writers = [lab.Writing([node], lab.block(100 + number)) for number in range(60)]
+    for seqno in range(3):
+        for writing in writers:
+            writing.send(512 * seqno, DATA[:512])
+        assert all(writing.ack() == (seqno, [0]) for writing in writers)
+        monkeypatch.setattr(PacketWriter, "write", lambda *args: calls.append(1) or write(*args))
+        while node.store._replicas.growing:
+            time.sleep(0.02)
+    assert len(calls) < len(writers)  # On a busy machine, a run may end before it has begun.
