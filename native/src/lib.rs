@@ -5,6 +5,7 @@ mod batch;
 mod column;
 mod crash_marks;
 mod datanode;
+mod file_infos;
 mod frames;
 mod helpers;
 mod image;
@@ -17,6 +18,7 @@ mod objects;
 mod outcome;
 mod output;
 mod packets;
+mod read_packets;
 mod rpc;
 mod system_calls;
 
@@ -58,6 +60,8 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(namenode::locations::get_block_locations, module)?)?;
     module.add_function(wrap_pyfunction!(namenode::writes::change, module)?)?;
     module.add_function(wrap_pyfunction!(packets::chunk_crcs, module)?)?;
+    module.add_function(wrap_pyfunction!(file_infos::listed_infos, module)?)?;
+    module.add_function(wrap_pyfunction!(read_packets::verified_data, module)?)?;
     module.add_function(wrap_pyfunction!(datanode::replica_lists::list_replicas, module)?)?;
     module.add_function(wrap_pyfunction!(datanode::replica_lists::encode_report, module)?)?;
     module.add_class::<datanode::relay::Relay>()?;

@@ -81,7 +81,7 @@ unsafe fn interleaved_crc32cs(bytes: &[u8], size: usize) -> Vec<u8> {
     crcs
 }
 
-fn bytes_of(buffer: &PyBuffer<u8>) -> PyResult<&[u8]> {
+pub fn bytes_of(buffer: &PyBuffer<u8>) -> PyResult<&[u8]> {
     if buffer.len_bytes() == 0 {
         return Ok(&[]);
     }

@@ -260,6 +260,8 @@ class DataNodes:
     def failed_last(self, nodes: Iterable[hdfs.DatanodeInfoProto]) -> list[hdfs.DatanodeInfoProto]:
         """Returns the nodes, with those that were slow or have failed moved to the end."""
         bad = {node.id.datanodeUuid for node in self.excluded}
+        if not bad and not self._doubted_s:
+            return list(nodes)
         return sorted(nodes, key=lambda node: (node.id.datanodeUuid in bad, self.is_doubtful(node)))
 
     def answering_first(

@@ -40,7 +40,9 @@ class IdleStreams:
             self._close_surplus()
 
     def _close_surplus(self) -> None:
-        while len(self._idle) > self._capacity:
-            oldest = next(iter(self._idle))
+        while self._idle:
+            oldest, since_s = next(iter(self._idle.items()))
+            if len(self._idle) <= self._capacity and time.monotonic() < since_s + IDLE_S_MAX:
+                return
             del self._idle[oldest]
             oldest.close()

@@ -9,6 +9,7 @@ executed it already answers from its retry cache.
 from __future__ import annotations
 
 import asyncio
+import itertools
 import logging
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -35,7 +36,7 @@ from hdfsd.config.settings.client import ClientSettings
 from hdfsd.config.shared_names import FoundHost, SharedName, for_clients
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
-from hdfsd.rpc.client import ClientLimits, RpcClient
+from hdfsd.rpc.client import ClientLimits, Detached, RpcClient
 from hdfsd.rpc.frames import OLD_CONNECTION
 from hdfsd.rpc.retry import Action, Backoff, decide, decisive_error, delay_ms, is_answer
 from hdfsd.wire.messages import Message, client_namenode, ha_service
@@ -132,7 +133,7 @@ class NameNodeProxy:
         self._route = _route(len(addresses), provider)
         self._observers = _observers(len(addresses), provider, dice) if observing else None
         self._msync = asyncio.Lock()
-        self._next_call_id = 0
+        self._call_ids = itertools.count()
         self._watch: NameNodeWatch | None = None
         if silence_ms and protocol == CLIENT_PROTOCOL:
             self._watch = NameNodeWatch(self._clients, silence_ms, self._ask_state, self._on_active)
@@ -169,19 +170,21 @@ class NameNodeProxy:
         if self._look_up is not None and isinstance(self._clients[0].address, SharedName):
             await asyncio.wait([self._look_up])
         called = self._methods[method]
-        call_id = self._take_call_id()
+        call_id = self.take_call_id()
         if self._observers is None:
             return await self._call_active(method, request, call_id)
         if called.read_only and not called.active_only:
             return await self._read(self._observers, method, request, call_id)
         return await self._call_and_note_active(self._observers, method, request, call_id)
 
-    def _take_call_id(self) -> int:
-        # Returns the next call id. All RpcClients share one counter, because they share the client
-        # id, and the two ids together identify a call.
-        call_id = self._next_call_id
-        self._next_call_id = (call_id + 1) & CALL_ID_MAX
-        return call_id
+    def take_call_id(self) -> int:
+        """Returns the next call id, in any thread. All connections share one counter, because they
+        share the client id, and the two ids together identify a call."""
+        return next(self._call_ids) & CALL_ID_MAX
+
+    def detach(self) -> Detached | None:
+        """Gives away the idle connection to the last active NameNode, unless observers are used."""
+        return self._clients[self._route.first].detach() if self._observers is None else None
 
     # --- shared names ---
 
@@ -280,7 +283,7 @@ class NameNodeProxy:
             "getHAServiceState",
             client_namenode.HAServiceStateRequestProto(),
             deadline_ms=QUESTION_MS,
-            call_id=self._take_call_id(),
+            call_id=self.take_call_id(),
         )
 
     def _has_no_other(self, error: HdfsdError) -> bool:
@@ -377,12 +380,12 @@ class NameNodeProxy:
     async def _sync(self, observers: Observers) -> None:
         request = client_namenode.MsyncRequestProto()
         if self._provider.auto_msync_ms == 0:
-            await self._call_and_note_active(observers, "msync", request, self._take_call_id())
+            await self._call_and_note_active(observers, "msync", request, self.take_call_id())
             return
         # All reads that are waiting share one msync.
         async with self._msync:
             if observers.must_msync(_now_ms()):
-                await self._call_and_note_active(observers, "msync", request, self._take_call_id())
+                await self._call_and_note_active(observers, "msync", request, self.take_call_id())
 
     async def _is_observer(self, index: int) -> bool:
         """Returns whether a NameNode is an observer. The result is False if it does not answer in
@@ -392,7 +395,7 @@ class NameNodeProxy:
                 index,
                 "getHAServiceState",
                 client_namenode.HAServiceStateRequestProto(),
-                self._take_call_id(),
+                self.take_call_id(),
                 timeout_ms=self._provider.state_probe_timeout_ms,
             )
         except HdfsdError as error:

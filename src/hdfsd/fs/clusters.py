@@ -32,10 +32,18 @@ class Clusters:
         *,
         real_user: str | None = None,
         limit_s: float | None = None,
+        keeps_connections: bool = False,
     ) -> None:
-        """Passes `real_user` and `limit_s` to each session."""
+        """Passes the keyword arguments to each session."""
         self._settings, self._user, self._authority = settings, user, authority
-        self._new_session = partial(Session, conf, settings, real_user=real_user, limit_s=limit_s)
+        self._new_session = partial(
+            Session,
+            conf,
+            settings,
+            real_user=real_user,
+            limit_s=limit_s,
+            keeps_connections=keeps_connections,
+        )
         self._view = None if table is None else _FollowingView(authority, table, self._target, user)
         self._sessions: dict[int, dict[str, Session]] = {}
         """The sessions by process id and authority. A forked child never touches its parent's."""

@@ -8,6 +8,7 @@ import posixpath
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import Any, TypeVar
 
 from hdfsd.base import uris
@@ -16,6 +17,7 @@ from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.datanodes import DataNodes
+from hdfsd.client.direct_lookups import DirectLookups
 from hdfsd.client.encrypted_files import (
     Ciphers,
     DecryptedRanges,
@@ -34,6 +36,7 @@ from hdfsd.client.file_reader import (
     readable_blocks,
 )
 from hdfsd.client.file_writer import FileWriter
+from hdfsd.client.idle_streams import IdleStreams
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.proxy import NameNodeProxy, namenodes_behind
 from hdfsd.client.silence.lost_datanodes import LostDataNodes
@@ -91,6 +94,7 @@ CREATE, OVERWRITE = client_namenode.CREATE, client_namenode.OVERWRITE
 APPEND, NEW_BLOCK = client_namenode.APPEND, client_namenode.NEW_BLOCK
 LAZY_PERSIST = client_namenode.LAZY_PERSIST
 LISTING_PAGES_MAX = 1 << 20
+IDLE_STREAMS_MAX = 32
 QUOTA_TYPES = ("SSD", "DISK", "ARCHIVE", "PROVIDED", "NVDIMM")
 """The storage types that can have a quota, in the order of Hadoop's StorageType."""
 STORAGE_TYPES = ("RAM_DISK", *QUOTA_TYPES)
@@ -108,8 +112,12 @@ class HdfsFileSystem:
         user: str | None = None,
         runner: Runner | None = None,
         real_user: str | None = None,
+        keeps_connections: bool = False,
     ) -> None:
-        """With `real_user`, that user acts for `user`, as far as the proxy rules allow it."""
+        """With `real_user`, that user acts for `user`, as far as the proxy rules allow it. With
+        `keeps_connections`, reads reuse their connections, and look-ups get one of their own."""
+        self._keeps_connections = keeps_connections
+        self._lookups: DirectLookups | None = None
         self._real_user = real_user
         self.uri = f"hdfs://{authority}"
         self.user = user or login_of(settings.security).user
@@ -127,6 +135,7 @@ class HdfsFileSystem:
             has_fallen_back=lambda: self._proxy is not None and self._proxy.has_fallen_back,
             lost=LostDataNodes(settings.data, TcpNetwork(), self._runner.run),
         )
+        self._datanodes.idle = IdleStreams(IDLE_STREAMS_MAX) if keeps_connections else None
         self._ciphers = Ciphers(self._call_proxy, settings, self._key_provider)
         self._http: HttpClient | None = None
 
@@ -173,6 +182,8 @@ class HdfsFileSystem:
         return self._runner.run(call)
 
     def _call(self, method: str, request: Message) -> Any:
+        if self._lookups is not None and (reply := self._lookups.call(method, request)) is not None:
+            return reply
         return self._runner.run(self._call_proxy(method, request))
 
     async def _call_proxy(self, method: str, request: Message) -> Any:
@@ -185,13 +196,21 @@ class HdfsFileSystem:
                 user=self.user,
                 real_user=self._real_user,
             )
-        return await self._proxy.call(method, request)
+            self._lookups = DirectLookups(self._proxy) if self._keeps_connections else None
+        reply = await self._proxy.call(method, request)
+        if self._lookups is not None:
+            self._lookups.note_answer(method)
+        return reply
 
     def close(self) -> None:
         """Closes the connections."""
+        if self._keeps_connections and self._datanodes.idle is not None:
+            self._datanodes.idle.close()
         self._runner.close(None if self._proxy is None else self._disconnect)
 
     async def _disconnect(self) -> None:
+        if self._lookups is not None:
+            self._lookups.close()
         for client in (self._proxy, self._http):
             if client is not None:
                 await client.close()
@@ -199,6 +218,10 @@ class HdfsFileSystem:
     def status(self, path: str, *, located: bool = False) -> FileStatus:
         """Returns the status of a path. Its field `is_open` is filled only if `located` is true,
         because the NameNode must look up the blocks for it."""
+        return _status_of(self.row(path, located=located), path)
+
+    def row(self, path: str, *, located: bool = False) -> Any:
+        """Works like `status`, but returns the NameNode's HdfsFileStatusProto."""
         must_be_utf8(path)
         if located:
             request = client_namenode.GetLocatedFileInfoRequestProto(src=path)
@@ -207,26 +230,47 @@ class HdfsFileSystem:
             response = self._call("getFileInfo", client_namenode.GetFileInfoRequestProto(src=path))
         if not response.HasField("fs"):
             raise NotFound(path)
-        return _status_of(response.fs, path)
+        return response.fs
 
     def children(self, path: str) -> list[FileStatus]:
         return list(self.entries(path))
 
     def entries(self, path: str, *, located: bool = False) -> Iterator[FileStatus]:
         """Yields the children of a directory, and holds only one page of them at a time."""
-        start_after = b""
+        return self.described(path, _status_of, located=located)
+
+    def described(
+        self,
+        path: str,
+        describe: Callable[[Any, str], T],
+        decode: Callable[[str, bytes], tuple[list[T], bytes, int] | None] | None = None,
+        *,
+        located: bool = False,
+    ) -> Iterator[T]:
+        """Yields what `describe` makes of the HdfsFileStatusProto and the path of each child.
+        `decode` may do the same for the bytes of a whole page, after the prefix of its paths. It
+        also returns the last name and the number of remaining children."""
+        start_after, prefix = b"", f"{path.rstrip('/')}/"
         for _ in range(LISTING_PAGES_MAX):
             request = client_namenode.GetListingRequestProto(
                 src=path, startAfter=start_after, needLocation=located
             )
-            response = self._call("getListing", request)
-            if not response.HasField("dirList"):
+            response: Any = None
+            if decode is not None and self._lookups is not None:
+                response = self._lookups.call("getListing", request, partial(decode, prefix))
+            response = response or self._call("getListing", request)
+            if isinstance(response, tuple):
+                page, start_after, remaining = response
+                yield from page
+            elif response.HasField("dirList"):
+                remaining = response.dirList.remainingEntries
+                for row in response.dirList.partialListing:
+                    start_after = row.path
+                    name = start_after.decode("utf-8", "surrogateescape")
+                    yield describe(row, prefix + name if name else path)
+            else:
                 raise FileNotFound(f"File {path} does not exist.")
-            for row in response.dirList.partialListing:
-                name = row.path.decode("utf-8", "surrogateescape")
-                yield _status_of(row, f"{path.rstrip('/')}/{name}" if name else path)
-                start_after = row.path
-            if not response.dirList.remainingEntries:
+            if not remaining:
                 break
 
     def read(self, path: str, span: Span = WHOLE) -> Iterator[bytes]:

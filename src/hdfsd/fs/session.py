@@ -16,6 +16,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.fs.os_errors import os_error
+from hdfsd.fs.paused_reads import PausedReads
 from hdfsd.fs.runners import ThreadRunner
 
 log = logging.getLogger(__name__)
@@ -38,12 +39,20 @@ class Session:
         *,
         real_user: str | None = None,
         limit_s: float | None = None,
+        keeps_connections: bool = False,
     ) -> None:
         """`real_user` acts for `user`, and `limit_s` bounds each call to the NameNodes."""
         self._runner = ThreadRunner(limit_s)
         self.hdfs = HdfsFileSystem(
-            conf, settings, authority, user=user, runner=self._runner, real_user=real_user
+            conf,
+            settings,
+            authority,
+            user=user,
+            runner=self._runner,
+            real_user=real_user,
+            keeps_connections=keeps_connections,
         )
+        self.paused_reads = PausedReads()
         self.pid = os.getpid()
         self.uploads: set[Upload] = set()
         self._heartbeat_s = settings.data.heartbeat_ms / 1000
@@ -86,6 +95,7 @@ class Session:
                     failures.append(error)
         finally:
             self._closed.set()
+            self.paused_reads.close()
             self.hdfs.close()
             for thread in self._renewers:
                 thread.join()

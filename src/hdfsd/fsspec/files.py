@@ -13,9 +13,10 @@ from fsspec.spec import AbstractBufferedFile
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.fs.os_errors import os_errors
 from hdfsd.fs.session import Upload
+from hdfsd.fsspec.read_ahead import ReadAhead
 
 if TYPE_CHECKING:
-    from _typeshed import ReadableBuffer
+    from _typeshed import ReadableBuffer, WriteableBuffer
 
 LINE_BYTES = 1 << 12
 """The size of the pieces in which `readline` looks for the end of a line."""
@@ -28,6 +29,8 @@ class ReadFile(AbstractBufferedFile):  # type: ignore[misc]
     """A file that is open for reading. It keeps the size that it had when it was opened."""
 
     DEFAULT_BLOCK_SIZE = 1 << 20
+    cache: Any
+    loc: int
 
     def __init__(
         self,
@@ -46,14 +49,46 @@ class ReadFile(AbstractBufferedFile):  # type: ignore[misc]
         line."""
         left = self.size if size is None or size < 0 else size
         parts = []
-        while left and (part := self.read(min(left, LINE_BYTES))):
-            line, end, rest = part.partition(b"\n")
-            parts += [line, end]
+        while left and (part := self._line_part(left)):
+            parts.append(part)
             left -= len(part)
-            if end:
-                self.loc -= len(rest)
+            if part.endswith(b"\n"):
                 break
         return b"".join(parts)
+
+    def _line_part(self, size: int) -> bytes:
+        start = self.loc
+        if isinstance(self.cache, ReadAhead):
+            part = self.cache.line_part(start, start + size)
+        else:
+            part = b"".join(self.read(min(size, LINE_BYTES)).partition(b"\n")[:2])
+        self.loc = start + len(part)
+        return part
+
+    def read(self, length: int | None = -1) -> bytes:
+        """Reads without the statistics that the inherited method formats for each call."""
+        if self.closed:
+            raise ValueError("I/O operation on closed file.")
+        end = self.size if length is None or length < 0 else self.loc + int(length)
+        data: bytes = self.cache._fetch(self.loc, end) if end > self.loc else b""
+        self.loc += len(data)
+        return data
+
+    def readinto(self, buffer: WriteableBuffer) -> int:
+        if not isinstance(self.cache, ReadAhead):
+            return int(super().readinto(buffer))
+        target, count = memoryview(buffer).cast("B"), 0
+        for view in self.cache.views(self.loc, self.loc + len(target)):
+            target[count : count + len(view)] = view
+            count += len(view)
+        self.loc += count
+        return count
+
+    def close(self) -> None:
+        # Older versions of fsspec do not close their caches.
+        if isinstance(cache := getattr(self, "cache", None), ReadAhead):
+            cache.close()
+        super().close()
 
 
 class WriteFile(AbstractBufferedFile):  # type: ignore[misc]
@@ -85,8 +120,11 @@ class WriteFile(AbstractBufferedFile):  # type: ignore[misc]
         return view.nbytes
 
     def _write(self, view: memoryview, writer: FileWriter) -> None:
-        for at in range(0, len(view), COPY_BYTES):
-            writer.write(bytes(view[at : at + COPY_BYTES]))
+        if isinstance(view.obj, bytes) and len(view.obj) == len(view) <= COPY_BYTES:
+            writer.write(view.obj)
+        else:
+            for at in range(0, len(view), COPY_BYTES):
+                writer.write(bytes(view[at : at + COPY_BYTES]))
         self.loc += len(view)
 
     def flush(self, force: bool = False) -> None:

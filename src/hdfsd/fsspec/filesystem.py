@@ -12,36 +12,41 @@ import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
-from functools import partial
+from functools import lru_cache, partial
 from glob import has_magic
 from shutil import copyfileobj
 from typing import Any, Self
 
 from fsspec import AbstractFileSystem
+from fsspec.callbacks import DEFAULT_CALLBACK, Callback
 from fsspec.utils import stringify_path
 
 from hdfsd.base import paths, uris
-from hdfsd.base.errors import ConfigError, NotBuilt
+from hdfsd.base.errors import ConfigError, HdfsdError, NotBuilt
 from hdfsd.base.ids import Address
 from hdfsd.client.file_reader import FileRanges
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.proxy import namenodes_behind
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.fs.clusters import Clusters
-from hdfsd.fs.filesystem_types import FileStatus, FileSystem, status_or_none
-from hdfsd.fs.os_errors import os_errors
-from hdfsd.fsspec import locations
+from hdfsd.fs.filesystem_types import FileSystem, NotFound, status_or_none
+from hdfsd.fs.os_errors import os_error, os_errors
+from hdfsd.fsspec import infos, locations
 from hdfsd.fsspec.files import ReadFile, WriteFile
+from hdfsd.fsspec.infos import Info
+from hdfsd.fsspec.overlap import WIDTH, CopyPlan, copy_all, outcomes, overlapped
+from hdfsd.fsspec.read_ahead import ReadAhead
 from hdfsd.io.security.login import login_of
 from hdfsd.io.site import read_configuration
 
 StrPath = str | os.PathLike[str]
-Info = dict[str, Any]
 OnError = str | Callable[[OSError], None]
 _VARIABLES = (
     *("HADOOP_CONF_DIR", "HADOOP_USER_NAME", "HADOOP_PROXY_USER"),
     *("HADOOP_TOKEN_FILE_LOCATION", "HADOOP_TOKEN"),
 )
+REQUEST_BYTES_MIN = 64 << 10
+"""The size of a request after a seek, unless the program has chosen a `block_size`."""
 _MISSING = (FileNotFoundError, NotADirectoryError)
 
 
@@ -122,7 +127,9 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
             self.user: str = user or login_of(self._settings.security).user
         except (ConfigError, NotBuilt) as error:
             raise ValueError(str(error).replace("--config=", "conf_dir=")) from error
-        self._clusters = Clusters(self._conf, self._settings, self.user, self._authority, table)
+        self._clusters = Clusters(
+            self._conf, self._settings, self.user, self._authority, table, keeps_connections=True
+        )
         weakref.finalize(self, self._clusters.close_forgotten)
 
     def close(self, *, complete: bool = True) -> None:
@@ -148,6 +155,8 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     def _absolute(self, path: StrPath) -> str:
         text = stringify_path(path)
+        if locations.is_plain(text):
+            return str(text)
         user, authority, name = locations.split(text)
         if user not in ("", self.user):
             raise ValueError(f"Wrong FS: {text}, because this file system acts as {self.user}")
@@ -181,15 +190,21 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
     # -- listings
 
     def info(self, path: StrPath, **kwargs: Any) -> Info:
-        with self._at(path) as (hdfs, path):
-            status = status_or_none(hdfs, path)
-        if status is None:
-            raise _error(errno.ENOENT, path)
-        return _info_of(status)
+        path = self._absolute(path)
+        try:
+            return infos.of_path(self._clusters.files, path)
+        except NotFound:
+            raise _error(errno.ENOENT, path) from None
+        except HdfsdError as error:
+            raise os_error(error, path) from error
 
     def ls(self, path: StrPath, detail: bool = True, **kwargs: Any) -> list[Any]:
         with self._at(path) as (hdfs, path):
-            return [_info_of(child) if detail else child.path for child in hdfs.children(path)]
+            children = infos.of_children(hdfs, path)
+        return children if detail else [child["name"] for child in children]
+
+    def sizes(self, paths: Sequence[StrPath]) -> list[int]:
+        return overlapped(self.size, list(paths))
 
     def _type(self, path: StrPath) -> str | None:
         """Returns "file", "directory" or None. The inherited tests would also take an unreachable
@@ -239,24 +254,28 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
         if maxdepth is not None and maxdepth < 1:
             raise ValueError("maxdepth must be at least 1")
         found: dict[str, Info] = {}
-        pending = [(self._absolute(path), 1)]
+        top = self._absolute(path)
+
+        def listing(place: tuple[str, int]) -> list[Info]:
+            children = self.ls(place[0])
+            if withdirs and place[1] == 1:
+                found[top] = self.info(top)
+            return children
+
+        handled = (OSError,) if callable(on_error) else (*_MISSING, PermissionError)
+        pending = [(top, 1)]
         while pending:
-            directory, depth = pending.pop()
-            try:
-                children = self.ls(directory)
-                if withdirs and depth == 1:
-                    found[directory] = self.info(directory)
-            except _MISSING:
-                continue
-            except OSError as error:
-                _handle(on_error, error)
-                continue
-            for child in children:
-                is_directory = child["type"] == "directory"
-                if withdirs or not is_directory:
-                    found[child["name"]] = child
-                if is_directory and depth != maxdepth:
-                    pending.append((child["name"], depth + 1))
+            places, pending = pending, []
+            listings = outcomes(listing, places, handled)
+            for (_, depth), children in zip(places, listings, strict=True):
+                if isinstance(children, OSError) and not isinstance(children, _MISSING):
+                    _handle(on_error, children)
+                for child in () if isinstance(children, Exception) else children:
+                    is_directory = child["type"] == "directory"
+                    if withdirs or not is_directory:
+                        found[child["name"]] = child
+                    if is_directory and depth != maxdepth:
+                        pending.append((child["name"], depth + 1))
         return dict(sorted(found.items())) if detail else sorted(found)
 
     def glob(self, path: StrPath, maxdepth: int | None = None, **kwargs: Any) -> Any:
@@ -427,10 +446,7 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
     ) -> ReadFile | WriteFile:
         path = self._absolute(path)
         if mode == "rb":
-            ranges = self._ranges(path)
-            fetch = partial(self._read, path, ranges)
-            options = {"block_size": block_size, "cache_options": cache_options, **kwargs}
-            return ReadFile(self, path, ranges.length, fetch, **options)
+            return self._reader(path, block_size=block_size, cache_options=cache_options, **kwargs)
         if mode not in ("wb", "xb", "ab"):
             raise NotImplementedError(f"HDFS has no mode {mode!r}: use r, w, a or x")
         kwargs.pop("cache_type", None)
@@ -448,6 +464,17 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
             # The last group of an erasure-coded file can't grow.
             writer = session.hdfs.reopen(there, new_block=bool(status.erasure_coding))
         return WriteFile(self, path, mode, session.upload(path, writer), offset=status.length)
+
+    def _reader(self, path: str, /, **options: Any) -> ReadFile:
+        ranges, clusters = self._ranges(path), self._clusters
+        file = ReadFile(self, path, ranges.length, partial(self._read, path, ranges), **options)
+        if file.cache.name == ReadAhead.name:
+            size = file.blocksize
+            least = REQUEST_BYTES_MIN if size == ReadFile.DEFAULT_BLOCK_SIZE else size
+            file.cache = ReadAhead(
+                path, ranges, lambda: clusters.holding(path, "open")[0], least, size
+            )
+        return file
 
     def _new_file(
         self,
@@ -515,6 +542,84 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
         start, end, _ = slice(start, end).indices(ranges.length)
         return self._read(path, ranges, start, end)
 
+    def cat(
+        self, path: Any, recursive: bool = False, on_error: str = "raise", **kwargs: Any
+    ) -> Any:
+        """Returns the content of a file, or a dictionary for a list, a pattern or a tree."""
+        names = self.expand_path(path, recursive=recursive, **kwargs)
+        read = partial(self.cat_file, **kwargs)
+        if len(names) == 1 and not isinstance(path, list) and names[0] == self._absolute(path):
+            return read(names[0])
+        found = outcomes(read, names, () if on_error == "raise" else (Exception,))
+        pairs = zip(names, found, strict=True)
+        return {name: one for name, one in pairs if on_error == "return" or isinstance(one, bytes)}
+
+    def cat_ranges(
+        self,
+        paths: list[StrPath],
+        starts: Any,
+        ends: Any,
+        max_gap: int | None = None,
+        on_error: str = "return",
+        **kwargs: Any,
+    ) -> list[bytes | Exception]:
+        """Returns a range of each path. Ranges of one file share its block locations."""
+        if max_gap is not None:
+            raise NotImplementedError("max_gap is not supported")
+        if not isinstance(paths, list):
+            raise TypeError("paths must be a list")
+        bounds = (one if isinstance(one, list) else [one] * len(paths) for one in (starts, ends))
+        opened = lru_cache(maxsize=4 * WIDTH)(self._ranges)
+
+        def read(wanted: tuple[Any, ...]) -> bytes:
+            ranges = opened(path := self._absolute(wanted[0]))
+            start, end, _ = slice(*wanted[1:]).indices(ranges.length)
+            return self._read(path, ranges, start, end)
+
+        items = list(zip(paths, *bounds, strict=True))
+        return outcomes(read, items, (Exception,) if on_error == "return" else ())
+
+    def get(
+        self,
+        rpath: Any,
+        lpath: Any,
+        recursive: bool = False,
+        callback: Callback = DEFAULT_CALLBACK,
+        maxdepth: int | None = None,
+        **kwargs: Any,
+    ) -> None:
+        super().get(rpath, lpath, recursive, plan := CopyPlan(), maxdepth, **kwargs)
+        pairs = [(remote, local) for local, remote in plan.pairs]
+        width = self._width([str(kwargs.get("outfile", local)) for _, local in pairs])
+        copy_all(partial(self.get_file, **kwargs), pairs, callback, width)
+
+    def put(
+        self,
+        lpath: Any,
+        rpath: Any,
+        recursive: bool = False,
+        callback: Callback = DEFAULT_CALLBACK,
+        maxdepth: int | None = None,
+        **kwargs: Any,
+    ) -> None:
+        super().put(lpath, rpath, recursive, plan := CopyPlan(), maxdepth, **kwargs)
+        width = self._width([self._absolute(remote) for _, remote in plan.pairs])
+        # The mode "create" refuses a directory that the copy of a child has created first.
+        width = 1 if kwargs.get("mode") == "create" else width
+        copy_all(partial(self.put_file, **kwargs), plan.pairs, callback, width)
+
+    def pipe(self, path: Any, value: bytes | None = None, **kwargs: Any) -> None:
+        if isinstance(path, dict):
+            width = self._width([self._absolute(name) for name in path])
+            overlapped(lambda name: self.pipe_file(name, path[name], **kwargs), list(path), width)
+        else:
+            super().pipe(path, value, **kwargs)
+
+    def _width(self, targets: Sequence[str]) -> int:
+        """Returns how many of these files may be written at a time. The order matters for equal
+        targets, and for the renames at the end of a transaction."""
+        return 1 if self._intrans or len(set(targets)) < len(targets) else WIDTH
+
     def pipe_file(
         self, path: StrPath, value: bytes, mode: str = "overwrite", **kwargs: Any
     ) -> None:
@@ -539,7 +644,7 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
         if self.isdir(source):
             self.makedirs(target, exist_ok=True)
             return
-        with self.open(source, "rb", cache_type="none") as reading:
+        with self.open(source, "rb") as reading:
             if source == target:
                 raise _error(errno.EINVAL, source, "the source and the target are the same file")
             with self.open(target, "wb", **kwargs) as writing:
@@ -561,18 +666,3 @@ def _positive(name: str, value: int) -> int:
     if not isinstance(value, int) or value < 1:
         raise ValueError(f"{name} is {value!r}, but must be a positive int")
     return value
-
-
-def _info_of(status: FileStatus) -> Info:
-    # The access time is left out because fsspec derives `ukey` and `checksum` from these values.
-    return {
-        "name": status.path,
-        "size": status.length,
-        "type": "directory" if status.is_directory else "file",
-        "mode": status.mode | (stat.S_IFDIR if status.is_directory else stat.S_IFREG),
-        "owner": status.owner,
-        "group": status.group,
-        "mtime": status.modified_ms / 1000,
-        "replication": status.replication,
-        "block_size": status.block_size,
-    }

@@ -10,6 +10,12 @@ from hdfsd.fs.mount_table import MountTable, has_table
 SCHEME = "hdfsd"
 
 
+def is_plain(text: str) -> bool:
+    """Returns True for the usual absolute paths, which need no parsing and no checks."""
+    is_absolute = text[:1] == "/" and text[-1] != "/"
+    return is_absolute and "//" not in text and "/." not in text and text.isascii()
+
+
 def split(text: str) -> tuple[str, str, str]:
     """Returns the user, the authority and the normalized path of a URL or a plain path. `#`, `?`
     and `%` are ordinary characters. A relative path is returned unchanged."""

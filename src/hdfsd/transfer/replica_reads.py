@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
+from hdfsd.base import native
 from hdfsd.base.errors import HdfsdError, InvalidToken, IOFault, PeerError
 from hdfsd.transfer.stream import Stream
 from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
@@ -36,20 +37,29 @@ def replied_pieces(
     kind = sent.type if request.sendChecksums else ChecksumType.NULL
     checksum = ChunkChecksum.checked(kind, sent.bytesPerChecksum)
     offset, end = request.offset, request.offset + request.len
-    while not (packet := _next_packet(stream, on_wait)).last:
-        piece = _data_of(packet, stream, checksum, offset, end)
+    is_native = native.AVAILABLE and checksum.kind is not ChecksumType.NULL
+    while not (packet := _first_packet(stream, on_wait)).last:
+        used, piece = 0, b""
+        if is_native:
+            # One call takes all sound packets that have arrived.
+            used, piece = native.extension.verified_data(
+                kind, sent.bytesPerChecksum, stream.view[stream.start : stream.end], offset, end
+            )
+        if not used:
+            used, piece = packet.end - stream.start, _data_of(packet, stream, checksum, offset, end)
+        stream.start += used
         offset += len(piece)
         yield piece
+    stream.start = packet.end
     status = Status.CHECKSUM_OK if request.sendChecksums else Status.SUCCESS
     stream.send(delimited(data_transfer.ClientReadStatusProto(status=status)))
 
 
-def _next_packet(stream: Stream, on_wait: Callable[[], object]) -> Packet:
+def _first_packet(stream: Stream, on_wait: Callable[[], object]) -> Packet:
     while (packet := scan_packet(stream.view, stream.start, stream.end)) is None:
         on_wait()
         stream.make_room(packet_bytes_wanted(stream.view, stream.start, stream.end))
         stream.fill()
-    stream.start = packet.end
     return packet
 
 

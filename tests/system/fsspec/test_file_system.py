@@ -5,9 +5,11 @@ from __future__ import annotations
 import asyncio
 import errno
 import gc
+import io
 import os
 import pickle
 import random
+import socket
 import subprocess
 import sys
 import threading
@@ -19,14 +21,17 @@ from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import fsspec
 import pytest
 from fsspec.tests import abstract
 
-from hdfsd.client import file_writer
+from hdfsd.client import direct_lookups, file_writer
+from hdfsd.fs import paused_reads
 from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.fsspec import HdfsdFileSystem
+from hdfsd.transfer.stream import Stream
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.waiting import wait_for
 
@@ -39,7 +44,8 @@ Connect = Callable[..., HdfsdFileSystem]
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster: StartCluster) -> MiniCluster:
-    return start_cluster("--journalnodes", "1", "--datanodes", "2", keys={"dfs.replication": 2})
+    keys = {"dfs.replication": 2, "dfs.ls.limit": 3}
+    return start_cluster("--journalnodes", "1", "--datanodes", "2", keys=keys)
 
 
 @pytest.fixture(scope="module")
@@ -67,7 +73,7 @@ def top(fs: HdfsdFileSystem) -> str:
 
 @pytest.fixture
 def calls(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """The methods that the NameNode has answered without an error."""
+    """The methods that the NameNode has answered without an error, apart from direct look-ups."""
     answered: list[str] = []
     call = HdfsFileSystem._call_proxy
 
@@ -307,6 +313,83 @@ def test_ranges_are_slices_across_blocks(fs: HdfsdFileSystem, top: str) -> None:
             copy.fs.close()
         file.seek(-4, os.SEEK_END)
         assert (file.read(), file.read()) == (DATA[-4:], b"")
+
+
+@pytest.mark.parametrize("options", [{}, {"block_size": 1000}, {"cache_type": "bytes"}], ids=str)
+def test_random_reads_equal_those_of_a_local_file(
+    fs: HdfsdFileSystem, top: str, options: dict[str, Any]
+) -> None:
+    def step(file: Any, kind: str, size: int) -> object:
+        if kind == "readinto":
+            return file.readinto(buffer := bytearray(size)), buffer
+        if kind in ("skip", "back"):
+            return file.seek(max(0, file.tell() + (size if kind == "skip" else -4 * size)))
+        return getattr(file, kind)(size)
+
+    fs.pipe_file(f"{top}/f", DATA, block_size=MIB)
+    dice, local = random.Random(2), io.BytesIO(DATA)
+    with fs.open(f"{top}/f", **options) as file:
+        for _ in range(600):
+            kind = dice.choice(["read", "read", "readinto", "readline", "skip", "back"])
+            size = dice.randrange(1 << dice.randrange(22))
+            assert step(file, kind, size) == step(local, kind, size)
+
+
+def test_readers_reuse_connections_and_hold_few(
+    connect: Connect, top: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hdfsd.client.idle_streams.IDLE_S_MAX", 600)
+    monkeypatch.setattr(paused_reads, "PAUSE_S_MAX", 600)
+    monkeypatch.setattr(paused_reads, "READS_MAX", 2)
+    with connect() as fs:
+        fs.pipe_file(f"{top}/f", data := DATA * 2, replication=1)
+        with patch.object(Stream, "connect", wraps=Stream.connect) as connections:
+            files = [fs.open(f"{top}/f") for _ in range(6)]
+            for at in range(0, len(data), 50_000):
+                assert all(file.read(50_000) == data[at : at + 50_000] for file in files)
+        assert connections.call_count <= 4
+
+
+def test_direct_lookups_are_current_and_leave_faults_to_the_proxy(
+    connect: Connect, top: str, calls: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def direct_link() -> Any:
+        assert all(fs.isdir(top) for _ in range(direct_lookups.CALLS_MIN))
+        calls.clear()
+        return fs._clusters.files._lookups._link
+
+    monkeypatch.setattr(direct_lookups, "PATIENCE_S", 60)
+    with connect() as fs:
+        link = direct_link()
+        with pytest.raises(FileNotFoundError):
+            fs.cat_file(f"{top}/d")
+        fs.mkdir(f"{top}/d")
+        assert (fs.ls(top, detail=False), calls) == ([f"{top}/d"], ["mkdirs"])
+        link._socket.shutdown(socket.SHUT_RDWR)
+        assert (fs.isdir(top), calls[-1]) == (True, "getFileInfo")
+        assert direct_link() not in (None, link)
+        monkeypatch.setattr(direct_lookups, "PATIENCE_S", -1)
+        monkeypatch.setattr(direct_lookups, "REST_S", 600)
+        assert (fs.isdir(top), calls) == (True, ["getFileInfo"])
+        assert direct_link() is None
+
+
+def test_many_files_keep_their_contents_and_errors(
+    fs: HdfsdFileSystem, top: str, tmp_path: Path
+) -> None:
+    fs.pipe(files := {f"{top}/{n % 3}/{n}": DATA[n : 99 * n] for n in range(12)})
+    names = [*files, missing := f"{top}/missing"]
+    assert fs.cat(names, on_error="omit") == files
+    assert isinstance(fs.cat(names, on_error="return")[missing], FileNotFoundError)
+    with pytest.raises(FileNotFoundError):
+        fs.cat(names)
+    *parts, error = fs.cat_ranges([*files, *names], 2, -3)
+    assert parts == 2 * [data[2:-3] for data in files.values()]
+    assert isinstance(error, FileNotFoundError)
+    fs.get(top, f"{tmp_path}/tree", recursive=True, callback=(progress := fsspec.Callback()))
+    assert progress.value == progress.size == 16
+    fs.put(f"{tmp_path}/tree", f"/copy{top}", recursive=True)
+    assert fs.cat(fs.find(f"/copy{top}")) == {f"/copy{name}": data for name, data in files.items()}
 
 
 def test_text_is_created_appended_and_read_by_lines(fs: HdfsdFileSystem, top: str) -> None:

@@ -74,7 +74,8 @@ def test_other_commands_and_fsspec_need_no_ticket(secure: Cluster, tmp_path: Pat
     }
     with HdfsdFileSystem(conf_dir=secure.conf_dir, settings=settings) as files:
         files.pipe_file("note", b"text")
-        assert files.cat_file("/user/alice/note") == b"text"
+        # So many reads also use kept connections to the NameNode and the DataNodes.
+        assert {files.cat_file("/user/alice/note") for _ in range(20)} == {b"text"}
 
 
 def test_a_proxy_user_fetches_the_token_of_another(secure: Cluster, tmp_path: Path) -> None:
