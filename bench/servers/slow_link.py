@@ -1,6 +1,6 @@
 """Adapter. A TCP proxy that delays the data from the client to the server and keeps its order.
 
-    python -m bench.servers.slow_link LISTEN_PORT HOST:PORT DELAY_MS
+    python -m bench.servers.slow_link [HOST:]LISTEN_PORT HOST:PORT DELAY_MS
 
 Only this direction is delayed, which delays every reply by the same time.
 """
@@ -11,7 +11,7 @@ import asyncio
 import sys
 
 HOST = "127.0.0.1"
-READ_BYTES = 1 << 16
+READ_BYTES = 1 << 20
 
 
 async def forward(
@@ -19,21 +19,25 @@ async def forward(
 ) -> None:
     """Forwards data until one end closes the connection."""
     loop = asyncio.get_running_loop()
-    while data := await reader.read(READ_BYTES):
-        if delay_s:
-            loop.call_later(delay_s, writer.write, data)
-        else:
-            writer.write(data)
-    writer.close()
+    try:
+        while data := await reader.read(READ_BYTES):
+            if delay_s:
+                loop.call_later(delay_s, writer.write, data)
+            else:
+                writer.write(data)
+            await writer.drain()
+    finally:
+        loop.call_later(delay_s, writer.close)
 
 
 async def main() -> None:
-    port, delay_s = int(sys.argv[1]), int(sys.argv[3]) / 1000
+    own_host, _, port = sys.argv[1].rpartition(":")
+    delay_s = int(sys.argv[3]) / 1000
     host, _, target = sys.argv[2].rpartition(":")
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
-            there, back = await asyncio.open_connection(host, int(target))
+            there, back = await asyncio.open_connection(host, int(target), limit=READ_BYTES)
         except OSError:
             writer.close()
             return
@@ -41,7 +45,7 @@ async def main() -> None:
             forward(reader, back, delay_s), forward(there, writer, 0), return_exceptions=True
         )
 
-    server = await asyncio.start_server(serve, HOST, port)
+    server = await asyncio.start_server(serve, own_host or HOST, int(port), limit=READ_BYTES)
     await server.serve_forever()
 
 

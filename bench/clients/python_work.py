@@ -1,0 +1,124 @@
+"""Adapter. One HDFS client for Python in a process of its own, which repeats work on request.
+
+    python -m bench.clients.python_work CLIENT PORT
+
+Each line of the input has a host, a method of `Work` and a time in seconds. The reply is a line
+with RATE and the repetitions per second.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from functools import cache
+from time import perf_counter
+from typing import Any
+
+import pyarrow
+import pyarrow.dataset
+import pyarrow.fs
+import pyarrow.parquet
+
+MIB = 1 << 20
+LARGE_MIB, FILES, SMALL_ROWS = 64, 200, 500
+COLUMNS, GROUPS, GROUP_ROWS = 20, 8, 32_768
+PARTS = [f"/set/{number}.parquet" for number in range(FILES)]
+PIECE = os.urandom(MIB)
+
+
+def random_table(columns: int, rows: int) -> Any:
+    buffers = ([None, pyarrow.py_buffer(os.urandom(8 * rows))] for _ in range(columns))
+    arrays = [pyarrow.Array.from_buffers(pyarrow.int64(), rows, each) for each in buffers]
+    return pyarrow.table(arrays, names=[f"c{number}" for number in range(columns)])
+
+
+class Work:
+    """The work of each row, on a file system of fsspec."""
+
+    def __init__(self, fs: Any) -> None:
+        self.fs = fs
+
+    def open(self, path: str, mode: str) -> Any:
+        return self.fs.open(path, mode)
+
+    def prepare(self) -> None:
+        self.write("/large")
+        tables = dict.fromkeys(PARTS, random_table(4, SMALL_ROWS))
+        tables["/wide.parquet"] = random_table(COLUMNS, GROUPS * GROUP_ROWS)
+        for path, table in tables.items():
+            with self.open(path, "wb") as file:
+                pyarrow.parquet.write_table(table, file, GROUP_ROWS, use_dictionary=False)
+
+    def read(self) -> None:
+        with self.open("/large", "rb") as file:
+            assert sum(map(len, iter(lambda: file.read(MIB), b""))) == LARGE_MIB * MIB
+
+    def write(self, path: str = "/written") -> None:
+        with self.open(path, "wb") as file:
+            for _ in range(LARGE_MIB):
+                file.write(PIECE)
+
+    def columns(self) -> None:
+        names = ["c2", "c9", "c15"]
+        table = pyarrow.parquet.read_table("/wide.parquet", columns=names, filesystem=self.fs)
+        assert table.num_rows == GROUPS * GROUP_ROWS
+
+    def data_set(self) -> None:
+        table = pyarrow.dataset.dataset("/set", filesystem=self.fs).to_table()
+        assert table.num_rows == FILES * SMALL_ROWS
+
+    def cat(self) -> None:
+        assert len(self.fs.cat(PARTS)) == FILES
+
+    def info(self) -> None:
+        assert self.fs.info("/large")["size"] == LARGE_MIB * MIB
+
+    def ls(self) -> None:
+        assert len(self.fs.ls("/set", detail=True)) == FILES
+
+
+class ArrowWork(Work):
+    """The same work through pyarrow's own interface, which saves the cost of fsspec's wrapper."""
+
+    def open(self, path: str, mode: str) -> Any:
+        return (self.fs.open_input_stream if mode == "rb" else self.fs.open_output_stream)(path)
+
+    def cat(self) -> None:
+        for path in PARTS:
+            with self.fs.open_input_stream(path) as file:
+                assert file.read(1 << 16)
+
+    def info(self) -> None:
+        assert self.fs.get_file_info("/large").size == LARGE_MIB * MIB
+
+    def ls(self) -> None:
+        assert len(self.fs.get_file_info(pyarrow.fs.FileSelector("/set"))) == FILES
+
+
+@cache
+def connected(client: str, host: str, port: int) -> Work:
+    # The DataNodes' host name leads through the slow links, and their IP address does not.
+    settings = {"dfs.client.use.datanode.hostname": str(host != "127.0.0.1").lower()}
+    if client == "libhdfs":
+        return ArrowWork(pyarrow.fs.HadoopFileSystem(host, port, extra_conf=settings))
+    if client == "hdfs-native":
+        from hdfs_native.fsspec import HdfsFileSystem
+
+        return Work(HdfsFileSystem(host, port, **settings))
+    from hdfsd.fsspec import HdfsdFileSystem
+
+    return Work(HdfsdFileSystem(host, port, settings=settings))
+
+
+def main() -> None:
+    for host, name, seconds in map(str.split, sys.stdin):
+        work = getattr(connected(sys.argv[1], host, int(sys.argv[2])), name)
+        count, began_s = 0, perf_counter()
+        while not count or perf_counter() < began_s + float(seconds):
+            work()
+            count += 1
+        print("RATE", count / (perf_counter() - began_s), flush=True)
+
+
+if __name__ == "__main__":
+    main()
