@@ -409,10 +409,16 @@ $(HADOOP)/newest/native: | $(HADOOP)/newest/.complete $(LIBHADOOP)
 bench bench-outages bench-repairs bench-slopes bench-journal $(EXPERIMENTS): $(BENCH_VENV)/.ready \
   $(HADOOP)/newest/native
 
+bench-python-clients: $(BENCH_VENV)/.pyarrow $(HADOOP)/clients/.ready
+
+$(BENCH_VENV)/.pyarrow: $(BENCH_VENV)/.ready
+	$(BENCH_VENV)/bin/pip install -q --disable-pip-version-check pyarrow
+	@touch $@
+
 bench-copies: $(RCLONE) $(HADOOP)/distcp/.complete
 
 FURTHER_TABLES := $(addprefix bench-,warehouse journal serial-reads large-blocks datanode-start large-pair slopes \
-  features python-reads usage first-file copies mirror-lag durable-close outages age)
+  features python-reads python-clients usage first-file copies mirror-lag durable-close outages age)
 
 bench:
 	@scripts/need /usr/lib/$$(uname -m)-linux-gnu/libisal.so.2 libisal2 "Hadoop's native coder"

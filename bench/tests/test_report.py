@@ -24,6 +24,7 @@ from bench.experiments import (
     large_blocks,
     large_pair,
     mirror_lag,
+    python_clients,
     python_reads,
     serial_reads,
     usage,
@@ -191,7 +192,7 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
         pages.BENCHMARKS: [
             *(part for name in run.TABLES for part in run.page_parts(name, *both)),
             *(one.PART for one in (journal, outages, copies, mirror_lag, first_file)),
-            *(features.PART, python_reads.PART, durable_close.PART),
+            *(features.PART, python_clients.PART, python_reads.PART, durable_close.PART),
         ],
         pages.README: ["headline", "sweep"],
         pages.JOBS: [age.JOBS_PART],

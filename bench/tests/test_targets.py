@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bench.experiments import python_clients
 from bench.report.feature_table import Cost, feature_table, python_table
 from bench.report.figures import Figures
 from bench.report.main_table import MainTable
@@ -51,6 +52,11 @@ def test_a_larger_factor_of_hadoop_raises_the_target_of_a_feature() -> None:
 def test_reads_in_python_must_take_half_the_time_of_the_reference() -> None:
     table = python_table({"site": {"getListing": Cost(1000, 600, 0.6)}}, "abc")
     assert table.endswith("| `getListing`, site | 1,000 | 600 | 0.60 | **no** |")
+
+
+def test_python_clients_are_compared_with_the_faster_peer_round_by_round() -> None:
+    rates = {"hdfsd": [30, 20, 80], "hdfs-native": [50, 1, 1], "libhdfs": [10, 20, 40]}
+    assert python_clients.cells(2, "ls", rates)[-1] == "2.00× (1.00–3.00)"
 
 
 def test_the_sweep_names_its_worst_row_and_has_no_mean_after_a_failure() -> None:
