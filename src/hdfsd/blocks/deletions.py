@@ -87,6 +87,11 @@ class Deletions:
         """Keeps a deletion for `take_overdue`. `sent` is the number of its commands so far."""
         self._unconfirmed.add(block_id, deletion, now_ms, sent)
 
+    def awaits(self, block_id: BlockId, gen_stamp: int) -> bool:
+        """Returns whether `take_overdue` will return the deletion of this replica."""
+        deletion = self._unconfirmed.get(block_id)
+        return deletion is not None and deletion[1] == gen_stamp
+
     def stop_awaiting(self, block_id: BlockId) -> None:
         self._unconfirmed.discard(block_id)
 

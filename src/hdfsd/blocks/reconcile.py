@@ -105,7 +105,7 @@ class Reconciler:
         if is_grown:
             return
         if row == NO_ROW:
-            self._redundancy.removals.delete(storage, block)
+            self._redundancy.removals.delete_orphan(storage, block, state)
             return
         doomed = storage.node.invalidate.get(block.block_id)
         if doomed and self._redundancy.removals.is_written_off(row, storage.node, block):

@@ -104,7 +104,9 @@ def test_an_active_namenode_deletes_unknown_replicas(world):
     world.add_node("a")
     world.manager.edits.update_gen_stamp(world.block(7).gen_stamp)
     world.full_report("a", [world.block(7), (world.block(8), RBW)])
-    assert world.deletions(world.heartbeat("a")) == [world.FIRST + 7, world.FIRST + 8]
+    assert world.deletions(world.heartbeat("a")) == [world.FIRST + 7]
+    world.now_ms += 61_000  # The writer of the unfinished replica has had its time.
+    assert world.FIRST + 8 in world.deletions(world.heartbeat("a"))
 
 
 def test_units_of_an_unknown_block_group_are_deleted(world):

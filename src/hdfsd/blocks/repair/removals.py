@@ -41,6 +41,7 @@ from hdfsd.blocks.repair.excess_replicas import ExcessReplicas
 from hdfsd.blocks.repair.surplus import Surplus
 from hdfsd.blocks.striped.repairs import GroupRepairs
 from hdfsd.config.replicas.blocks import BlockSettings
+from hdfsd.wire.replica_state import ReplicaState
 
 REMEMBERED_MOVES_MAX = 100_000
 CONFIRMATION_HEARTBEATS = 20
@@ -200,6 +201,14 @@ class Removals:
             now_ms = self._datanodes.now_ms
             deletion = block.num_bytes, block.gen_stamp, now_ms
             storage.node.invalidate.await_report(block.block_id, deletion, now_ms, 0)
+
+    def delete_orphan(self, storage: Storage, block: Block, state: int) -> None:
+        """Deletes a reported replica that belongs to no file. If it is being written, its writer
+        gets time to finish, which repeated reports do not extend."""
+        if state != ReplicaState.RBW:
+            self.delete(storage, block)
+        elif not storage.node.invalidate.awaits(block.block_id, block.gen_stamp):
+            self.delete_unfinished(storage, block)
 
     def requeue_deletions(self, storage: Storage) -> Iterator[None]:
         """Call this at the end of a storage's full report. Deletions of replicas that it still has

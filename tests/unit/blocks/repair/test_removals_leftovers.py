@@ -132,6 +132,16 @@ def test_the_unfinished_replica_of_a_deleted_file_goes_after_a_while(worlds):
     assert later(world) == [what.block_id]
 
 
+def test_reports_after_the_deletion_neither_end_nor_extend_the_writers_time(worlds):
+    world = worlds(heartbeat_interval_ms=100)
+    what = with_nodes(world).add_block(open_=True)
+    world.manager.edits.remove_blocks([what.block_id])
+    for expected in ([], [], [what.block_id]):
+        world.change("a", world.RECEIVING, what)
+        world.now_ms += 25_000
+        assert world.commanded_deletions("a") == expected
+
+
 def test_deletions_of_an_earlier_term_are_found_by_a_report(world):
     deleted_block(world)
     world.manager.lifecycle.become_standby()
