@@ -181,8 +181,11 @@ def run_seed(seed: int) -> SeedResult:
 
 
 def delete_in_every_pool(patch: pytest.MonkeyPatch) -> None:
-    delete = Store._delete
-    patch.setattr(Store, "_delete", lambda self, block: [delete(s, block) for s in self.all_pools])
+    async def invalidate(self: Store, blocks: Any) -> None:
+        for store in tuple(self.all_pools):
+            await store.deletions.order(blocks)
+
+    patch.setattr(Store, "invalidate", invalidate)
 
 
 def read_from_the_first_pool(patch: pytest.MonkeyPatch) -> None:

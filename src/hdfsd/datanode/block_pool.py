@@ -244,5 +244,6 @@ class BlockPool:
         self._cache.close()
         self.store.lazy_writer.stop()
         self.store.duplicates.stop()
+        self.store.deletions.cancel()
         if self._block_scanner is not None:
             await asyncio.to_thread(self._block_scanner.stop)

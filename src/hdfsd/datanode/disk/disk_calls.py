@@ -6,6 +6,7 @@ import asyncio
 import logging
 import time
 from collections.abc import Awaitable, Callable
+from concurrent.futures import ThreadPoolExecutor
 from typing import TypeVar
 
 from hdfsd.base.errors import IOFault
@@ -31,6 +32,7 @@ class DiskCalls:
         self.state = HangState()
         self.request_check: Callable[[], None] = lambda: None
         self._path = path
+        self._worker = ThreadPoolExecutor(1, "volume")
         self._next_check_s = 0.0
         self._was_hanging = False
 
@@ -80,7 +82,11 @@ class DiskCalls:
         """Works like `unless_hanging`, but occupies no thread if the volume hangs already."""
         if self.hung_s():
             raise self.refusal()
-        return await self.unless_hanging(asyncio.to_thread(work, *arguments))
+        return await self.unless_hanging(self.start(work, *arguments))
+
+    def start(self, work: Callable[..., T], *arguments: object) -> asyncio.Future[T]:
+        """Queues short work for this volume's own thread, where it can delay no other volume."""
+        return asyncio.get_running_loop().run_in_executor(self._worker, work, *arguments)
 
     def _log_late_failure(self, future: asyncio.Future[T]) -> None:
         if not future.cancelled() and (error := future.exception()) is not None:

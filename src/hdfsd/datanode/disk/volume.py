@@ -30,7 +30,7 @@ from hdfsd.datanode.disk.volume_identity import Identity, check_pool, mark_pool
 from hdfsd.datanode.disk.watched_files import FilesKey, WatchedFiles, key_of
 from hdfsd.datanode.replicas import layout
 from hdfsd.datanode.replicas.columns import ReplicaListing
-from hdfsd.datanode.replicas.dataset import StorageUsage
+from hdfsd.datanode.replicas.dataset import CONCURRENT_RECOVERIES_MAX, StorageUsage
 from hdfsd.datanode.replicas.reconcile import BlockFiles
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.scan_cursor import CURSOR, ScanCursor
@@ -100,6 +100,8 @@ class Volume:
         self.calls = DiskCalls(path)
         self.deleter = ThreadPoolExecutor(1, "delete")
         """The thread for the deletions that NameNodes order, which wait there during a hang."""
+        self.recoverers = ThreadPoolExecutor(CONCURRENT_RECOVERIES_MAX, "recovery")
+        """The threads for block recoveries, each of which may wait for the end of a writer."""
         self._syncs = DirectorySyncs(path)
         self._failed_syncs: set[FilesKey] = set()
         self._measured: os.statvfs_result | None = None

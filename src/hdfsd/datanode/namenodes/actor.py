@@ -2,8 +2,8 @@
 
 An actor runs until its NameNode refuses this DataNode, and retries after other errors. Reports are
 sent one at a time, so that a change that a full report has missed arrives after that report.
-Commands are executed in order by a task of their own, so they do not delay heartbeats. Block
-recoveries wait for other DataNodes, and therefore run in further tasks. Source: Hadoop's
+Commands begin in order, each in a task of its own, so that one which waits for a disk delays
+neither heartbeats nor repairs (P25). Block recoveries have a queue of their own. Source: Hadoop's
 BPServiceActor.
 """
 
@@ -189,7 +189,7 @@ class Actor:
             with one_error():
                 async with asyncio.TaskGroup() as group:
                     group.create_task(self._stay_registered())
-                    group.create_task(self._execute_commands())
+                    group.create_task(self._execute_commands(group))
                     group.create_task(self._report_cache())
                     group.create_task(self._watch_connection())
                     if self._lifeline is not None:
@@ -438,10 +438,11 @@ class Actor:
         else:
             queue.put_nowait(item)
 
-    async def _execute_commands(self) -> None:
+    async def _execute_commands(self, group: asyncio.TaskGroup) -> None:
         while True:
             command = await self._commands.get()
-            await self._nameservice.execute(self.node, command)
+            group.create_task(self._nameservice.execute(self.node, command))
+            await asyncio.sleep(0)  # The task begins now.
             self._commands.task_done()
 
     async def _recover(self) -> None:

@@ -6,7 +6,7 @@ from array import array
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
-from itertools import chain, repeat
+from itertools import chain, compress, repeat
 from typing import cast
 
 from hdfsd.base.ids import BlockId, GenStamp
@@ -132,6 +132,19 @@ class ReplicaListing:
         yield piece
         for start in range(size, len(self.objects), size):
             yield ReplicaListing(self.objects[start : start + size])
+
+    def without(self, block_ids: frozenset[BlockId]) -> ReplicaListing:
+        """Returns a listing without the replicas of these blocks."""
+        if not block_ids:
+            return self
+        rest = ReplicaListing([one for one in self.objects if one.block_id not in block_ids])
+        for key, old in self.columns.items():
+            if block_ids.isdisjoint(old.ids):
+                rest.columns[key] = old
+            elif any(stays := [block_id not in block_ids for block_id in old.ids]):
+                kept = (compress(column, stays) for column in (old.ids, old.lengths, old.stamps))
+                rest.columns[key] = ReplicaColumns(old.storage_id, *(array("q", k) for k in kept))
+        return rest
 
     def select(self, block_ids: set[BlockId]) -> list[Replica]:
         """Returns the listed replicas of these blocks."""

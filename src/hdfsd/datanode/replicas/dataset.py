@@ -119,7 +119,8 @@ class Dataset(Protocol):
     def find(self, block_id: BlockId) -> Replica | None: ...
 
     async def invalidate(self, blocks: Sequence[Block]) -> None:
-        """Deletes replicas with exactly these generation stamps, and notifies the listener."""
+        """Deletes replicas with exactly these generation stamps, and notifies the listener. They
+        leave `replicas_by_storage` at once, however long their disks take (P5)."""
         ...
 
     async def evict_writers(self, *, for_restart: bool = False) -> None:

@@ -207,6 +207,13 @@ def is_abandoned(stamp: GenStamp, block: Block, new_stamp: GenStamp) -> bool:
     return block.gen_stamp < stamp < new_stamp
 
 
+def outlives_order(changed: Replica, order: Block) -> bool:
+    """Returns whether a change of a replica cancels the waiting order to delete it. A good replica
+    that was finalized, moved or repaired is reported, so a NameNode may count on it again (P5)."""
+    is_good = changed.state is ReplicaState.FINALIZED and not changed.corrupt
+    return is_good or changed.gen_stamp != order.gen_stamp
+
+
 def preference(replica: Replica) -> tuple[int, bool, int, int]:
     """Returns the key that ranks two replicas of one block on one DataNode. The better one has the
     newer stamp, is not corrupt, is longer, or is finalized, in this order."""

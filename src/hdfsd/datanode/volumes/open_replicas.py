@@ -133,10 +133,12 @@ class OpenReplicas:
         *,
         sync_on_close: bool = False,
         reserve_memory: Callable[[Reservation], Volume | None] = lambda reservation: None,
+        make_room: Callable[[BlockId], None] = lambda block_id: None,
     ) -> None:
         """Starts without open replicas. With `sync_on_close`, every finished replica is made
         durable, whether or not its writer requested that. `reserve_memory` returns a RAM_DISK
-        volume with the space reserved, or None."""
+        volume with the space reserved, or None. `make_room` precedes each new replica."""
+        self._make_room = make_room
         self._reserve_memory = reserve_memory
         self._replicas = replicas
         self._lock = replicas.lock
@@ -285,6 +287,7 @@ class OpenReplicas:
     ) -> OpenReplica:
         """Creates and opens a replica. `refuse` raises an error unless the new replica may replace
         an existing one."""
+        self._make_room(block.block_id)
         if (existing := self._replicas.find(block.block_id)) is not None:
             refuse(existing, block)
             self.stop_writer(block.block_id, block.gen_stamp)

@@ -25,7 +25,7 @@ from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.columns import ReplicaListing
 from hdfsd.datanode.replicas.dataset import ReplicaListener
-from hdfsd.datanode.replicas.replica import Replica, preference
+from hdfsd.datanode.replicas.replica import Replica, outlives_order, preference
 from hdfsd.datanode.replicas.replica_table import ReplicaTable
 from hdfsd.datanode.replicas.reread_schedule import RereadSchedule
 from hdfsd.datanode.volumes.ram_disk_counts import RamDiskCounts
@@ -49,6 +49,8 @@ class ReplicaMap:
         """The unfinished replicas of failed volumes that no recovery has asked for yet."""
         self.duplicates: dict[BlockId, tuple[Replica, ...]] = {}
         """The further copies of blocks, which are neither served nor reported."""
+        self.doomed: dict[BlockId, Block] = {}
+        """The orders to delete replicas that are still in this map."""
         self.in_memory: dict[BlockId, Replica] = {}
         """The good finalized replicas of RAM_DISK volumes, the least recently used first."""
         self.memory_changed = threading.Event()
@@ -81,11 +83,12 @@ class ReplicaMap:
             return _without_temporary(self._replicas.listing(storage_id))
 
     def by_storage(self) -> dict[str, ReplicaListing]:
-        """Returns `of_storage` of all volumes at one moment."""
+        """Returns `of_storage` of all volumes at one moment, without the doomed replicas."""
         with self.lock:
             self._update_growing()
-            listings = self._replicas.listings()
-            return {one: _without_temporary(listings[one]) for one in self._volumes}
+            listings, doomed = self._replicas.listings(), frozenset(self.doomed)
+            storage_ids = list(self._volumes)
+        return {one: _without_temporary(listings[one]).without(doomed) for one in storage_ids}
 
     @staticmethod
     def now_ms() -> int:
@@ -127,6 +130,15 @@ class ReplicaMap:
             return claim.volume
         replica = self._replicas.get(block_id)
         return None if replica is None else self.volume_of(replica)
+
+    def doom(self, block: Block) -> Volume | None:
+        """Records the order to delete a replica, and returns its volume without waiting. Returns
+        None if there is no replica with this stamp."""
+        replica = self._replicas.get(block.block_id)
+        if replica is None or replica.gen_stamp != block.gen_stamp:
+            return None
+        self.doomed[block.block_id] = block
+        return self.volume_needed_for(block.block_id)
 
     def get(self, block_id: BlockId) -> Replica | None:
         if block_id in self._claims:
@@ -219,6 +231,8 @@ class ReplicaMap:
                 self.on_outdated(replica.block_id)
         self._count(replica, 1)
         self._replicas.put(replica)
+        if (order := self.doomed.get(replica.block_id)) and outlives_order(replica, order):
+            del self.doomed[replica.block_id]
         if replica.corrupt:
             self.rereads.add(replica.block_id, self.now_ms())
         else:
@@ -305,6 +319,7 @@ class ReplicaMap:
     def _forget(self, block_id: BlockId, volume: Volume) -> None:
         self.on_outdated(block_id)
         self.rereads.discard(block_id)
+        self.doomed.pop(block_id, None)
         self.memory_counts.removed(block_id, is_from_memory=volume.is_transient)
         if self.in_memory.pop(block_id, None) is not None:
             self.memory_changed.set()

@@ -34,12 +34,13 @@ from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.columns import ReplicaListing
-from hdfsd.datanode.replicas.dataset import CONCURRENT_RECOVERIES_MAX, ReplicaListener, StorageUsage
+from hdfsd.datanode.replicas.dataset import ReplicaListener, StorageUsage
 from hdfsd.datanode.replicas.reconcile import ReconcileAction, Reconciliation, compare
 from hdfsd.datanode.replicas.replica import NOT_LOADED, Replica
 from hdfsd.datanode.replicas.space import Reservation
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
 from hdfsd.datanode.volumes.corrupt_replicas import CorruptReplicas
+from hdfsd.datanode.volumes.deletions import Deletions
 from hdfsd.datanode.volumes.duplicates import DuplicateCleaner
 from hdfsd.datanode.volumes.lazy_writer import LazyWriter
 from hdfsd.datanode.volumes.local_recovery import LocalRecovery
@@ -127,7 +128,9 @@ class Store:
             listener,
             sync_on_close=sync_on_close,
             reserve_memory=self._reserve_memory,
+            make_room=self._make_room,
         )
+        self.deletions: Deletions = Deletions(self._replicas, self.open_replicas, listener)
         self.corrupt_replicas = CorruptReplicas(self._replicas, listener)
         self.duplicates = DuplicateCleaner(self._replicas, listener, self._is_busy)
         self._recovery = LocalRecovery(
@@ -137,11 +140,6 @@ class Store:
             listener,
             sync_on_close=sync_on_close,
         )
-        self._doomed: dict[asyncio.Future[None], tuple[Volume, Sequence[Block]]] = {}
-        """The deletions that have had to wait for a hanging volume, until they end."""
-        self._recovering = ThreadPoolExecutor(CONCURRENT_RECOVERIES_MAX, "recovery")
-        """The pool for recoveries. It is separate because each recovery may wait for the end of a
-        writer."""
 
     # -- block pools
 
@@ -179,6 +177,9 @@ class Store:
                     found.reservations.discard(reservation)
                 return own
         return None
+
+    def _make_room(self, block_id: BlockId) -> None:
+        self.deletions.hasten(block_id)
 
     def _volume_at(self, path: str) -> Volume | None:
         return next((volume for volume in self.volumes if volume.path == path), None)
@@ -372,7 +373,7 @@ class Store:
             writer.interrupt()
         if volume is not None:
             if volume.calls.hung_s():
-                threading.Thread(target=volume.close, name=f"close {path}", daemon=True).start()
+                _in_background(f"close {path}", volume.close)
             else:
                 volume.close()
             log.info("%s is no longer in use; it held %d replicas", path, count)
@@ -435,15 +436,7 @@ class Store:
         return self._replicas.of_storage(storage_id)
 
     def replicas_by_storage(self) -> dict[str, ReplicaListing]:
-        """Leaves out the replicas whose deletion waits for a disk. A NameNode that counted one of
-        them might delete the only other copy (P5)."""
-        listings, doomed = self._replicas.by_storage(), self._doomed.values()
-        gone = {(block.block_id, block.gen_stamp) for _, blocks in doomed for block in blocks}
-        for storage_id in {volume.storage_id for volume, _ in doomed}:
-            listings[storage_id] = ReplicaListing.of(
-                one for one in listings[storage_id] if (one.block_id, one.gen_stamp) not in gone
-            )
-        return listings
+        return self._replicas.by_storage()
 
     def find(self, block_id: BlockId) -> Replica | None:
         return self._replicas.find(block_id)
@@ -454,53 +447,7 @@ class Store:
         self._replicas.watchers.append(on_outdated)
 
     async def invalidate(self, blocks: Sequence[Block]) -> None:
-        shares: dict[Volume | None, list[Block]] = {}
-        for block in blocks:
-            shares.setdefault(self._volume_needed_for(block), []).append(block)
-        await asyncio.gather(*(self._invalidate_on(*share) for share in shares.items()))
-
-    def _volume_needed_for(self, block: Block) -> Volume | None:
-        with self._replicas.lock:
-            return self._replicas.volume_needed_for(block.block_id)
-
-    async def _invalidate_on(self, volume: Volume | None, blocks: Sequence[Block]) -> None:
-        """Deletes replicas. Later commands do not wait for a volume that hangs (R8)."""
-        if volume is None:
-            await asyncio.to_thread(self._invalidate, blocks)
-            return
-        work = asyncio.get_running_loop().run_in_executor(volume.deleter, self._invalidate, blocks)
-        try:
-            await volume.calls.unless_hanging(work)
-        except DiskHangs:
-            self._doomed[work] = volume, blocks
-            work.add_done_callback(self._doomed.pop)
-
-    def _invalidate(self, blocks: Sequence[Block]) -> None:
-        for block in blocks:
-            try:
-                self._delete(block)
-            except (OSError, IOFault) as error:
-                log.error("can't delete %s: %s", block, error)
-
-    def _delete(self, block: Block) -> None:
-        replica = self.find(block.block_id)
-        if replica is None or replica.gen_stamp != block.gen_stamp:
-            log.warning("can't delete %s: there is no replica of this generation", block)
-            return
-        self.open_replicas.stop_writer(block.block_id)
-        with self._replicas.lock:
-            current = self._replicas.get(block.block_id)
-            if current is None or current.gen_stamp != block.gen_stamp:
-                return
-            removed = self._replicas.remove(current, trash=True)
-            for copy in self._replicas.duplicates.get(block.block_id, ()):
-                # A newer copy stays. It becomes the replica, and the NameNode decides about it.
-                if copy.gen_stamp <= block.gen_stamp:
-                    self._replicas.forget_duplicate(copy)
-                    removed += self._replicas.remove_copy(copy)
-            self._notify(current, BlockStatus.DELETED)
-        delete_files(removed)
-        self.open_replicas.drop_waiting(block.block_id)
+        await self.deletions.order(blocks)
 
     async def evict_writers(self, *, for_restart: bool = False) -> None:
         await asyncio.to_thread(self._evict_writers, for_restart)
@@ -515,9 +462,10 @@ class Store:
         for writer in writers:
             writer.interrupt()
         if for_restart:
-            for volume in self.volumes if self._namespace is not None else ():
-                if not volume.calls.hung_s():
-                    self._keep_writable(volume)
+            volumes = [one for one in self.volumes if not one.calls.hung_s()]
+            if volumes and self._namespace is not None:
+                with ThreadPoolExecutor(len(volumes), "restart") as pool:
+                    list(pool.map(self._keep_writable, volumes))
 
     def _keep_writable(self, volume: Volume) -> None:
         for found in self.listing(volume.storage_id).objects:
@@ -551,13 +499,12 @@ class Store:
         changed = self._trashes_unless(collects=in_progress)
         for _, trash in changed:
             trash.collects = in_progress
-        if in_progress:
-            for volume, trash in changed:
+        for volume, trash in changed:
+            if in_progress:
                 with suppress(DiskHangs):  # The marker is written when the disk answers.
-                    await volume.calls.unless_hanging(asyncio.to_thread(_begin, trash))
-        elif changed:
-            trashes = [trash for _, trash in changed]
-            threading.Thread(target=_clear, args=(trashes,), name="trash", daemon=True).start()
+                    await volume.calls.unless_hanging(volume.calls.start(_begin, trash))
+            else:
+                _in_background("trash", _clear, trash)
 
     def _trashes_unless(self, *, collects: bool) -> list[tuple[Volume, Trash]]:
         return [
@@ -567,44 +514,33 @@ class Store:
         ]
 
     async def finalize_upgrade(self) -> None:
-        finalized: list[PoolUpgrade] = []
         for volume in self._volumes.in_use:
             if volume.upgrade is not None:
                 with suppress(DiskHangs):  # The NameNode repeats the command after each report.
-                    finalized += await volume.calls.in_thread(_finalized, [volume.upgrade])
-        if finalized:
-            threading.Thread(
-                target=_delete, args=(finalized,), name="finalize", daemon=True
-            ).start()
+                    await volume.calls.in_thread(_finalize, volume.upgrade)
 
     async def no_rolling_upgrade(self) -> None:
-        unsettled: list[tuple[Volume, Trash]] = []
         for volume, trash in self._trashes_unless(collects=False):
             with suppress(DiskHangs):  # The next heartbeat leads here again.
-                unsettled += await volume.calls.in_thread(_without_previous, [(volume, trash)])
-        for _, trash in unsettled:
-            trash.finalize()
-        if unsettled:
-            threading.Thread(
-                target=self._restore, args=(unsettled,), name="trash", daemon=True
-            ).start()
+                if not await volume.calls.in_thread(lambda one: one.has_previous, trash):
+                    trash.finalize()
+                    _in_background("trash", self._restore, volume, trash)
 
-    def _restore(self, trashes: Sequence[tuple[Volume, Trash]]) -> None:
-        for volume, trash in trashes:
-            try:
-                if blocks := trash.blocks():
-                    log.warning(
-                        "%s: restoring %d replicas that a rolling upgrade moved to the trash: the"
-                        " NameNode was rolled back",
-                        volume.path,
-                        len(blocks),
-                    )
-                    trash.restore()
-                    trash.clear()
-                for block_id in blocks:
-                    self.reconcile(volume, block_id)
-            except (OSError, HdfsdError) as error:
-                log.error("can't restore the trash of the rolling upgrade: %s", error)
+    def _restore(self, volume: Volume, trash: Trash) -> None:
+        try:
+            if blocks := trash.blocks():
+                log.warning(
+                    "%s: restoring %d replicas that a rolling upgrade moved to the trash: the"
+                    " NameNode was rolled back",
+                    volume.path,
+                    len(blocks),
+                )
+                trash.restore()
+                trash.clear()
+            for block_id in blocks:
+                self.reconcile(volume, block_id)
+        except (OSError, HdfsdError) as error:
+            log.error("can't restore the trash of the rolling upgrade: %s", error)
 
     async def start_recovery(self, block: Block, recovery_id: GenStamp) -> Replica | None:
         if self._namespace is None:
@@ -632,11 +568,16 @@ class Store:
 
     async def _recover(self, step: Callable[..., T], block: Block, *arguments: object) -> T:
         """Runs a step of a recovery. Raises DiskHangs, so that the other replicas go on (R8)."""
-        volume = self._volume_needed_for(block)
-        if volume is not None and volume.calls.hung_s():
+        with self._replicas.lock:
+            volume = self._replicas.volume_needed_for(block.block_id)
+        if volume is None:
+            return await asyncio.to_thread(step, block, *arguments)
+        if volume.calls.hung_s():
             raise volume.calls.refusal()
-        work = asyncio.get_running_loop().run_in_executor(self._recovering, step, block, *arguments)
-        return await (work if volume is None else volume.calls.unless_hanging(work))
+        work = asyncio.get_running_loop().run_in_executor(
+            volume.recoverers, step, block, *arguments
+        )
+        return await volume.calls.unless_hanging(work)
 
     def open_for_read(self, block: Block) -> ReplicaSnapshot:
         """Returns the replica with open files. Raises ReplicaNotFound, CorruptData (already
@@ -769,28 +710,23 @@ def _too_many_checksums(files: ReplicaFiles, replica: Replica) -> str:
     return ""
 
 
-def _finalized(upgrades: Sequence[PoolUpgrade]) -> list[PoolUpgrade]:
-    """Finalizes the upgrades, and returns those whose old state must be deleted now."""
-    finalized = []
-    for upgrade in upgrades:
-        try:
-            if upgrade.finalize():
-                finalized.append(upgrade)
-        except OSError as error:
-            log.error("can't finalize the upgrade of %s: %s", upgrade.pool, error)
-    return finalized
+def _in_background(name: str, work: Callable[..., None], *arguments: object) -> None:
+    threading.Thread(target=work, args=arguments, name=name, daemon=True).start()
 
 
-def _delete(upgrades: Sequence[PoolUpgrade]) -> None:
-    for upgrade in upgrades:
-        try:
-            upgrade.delete_finalized()
-        except OSError as error:
-            log.error("Finalize upgrade for %s failed: %s", upgrade.pool, error)
+def _finalize(upgrade: PoolUpgrade) -> None:
+    try:
+        if upgrade.finalize():
+            _in_background("finalize", _delete, upgrade)
+    except OSError as error:
+        log.error("can't finalize the upgrade of %s: %s", upgrade.pool, error)
 
 
-def _without_previous(trashes: Sequence[tuple[Volume, Trash]]) -> list[tuple[Volume, Trash]]:
-    return [(volume, trash) for volume, trash in trashes if not trash.has_previous]
+def _delete(upgrade: PoolUpgrade) -> None:
+    try:
+        upgrade.delete_finalized()
+    except OSError as error:
+        log.error("Finalize upgrade for %s failed: %s", upgrade.pool, error)
 
 
 def _begin(trash: Trash) -> None:
@@ -800,9 +736,8 @@ def _begin(trash: Trash) -> None:
         log.error("can't write the marker of the rolling upgrade: %s", error)
 
 
-def _clear(trashes: Sequence[Trash]) -> None:
-    for trash in trashes:
-        try:
-            trash.clear()
-        except OSError as error:
-            log.error("can't delete the trash of the rolling upgrade: %s", error)
+def _clear(trash: Trash) -> None:
+    try:
+        trash.clear()
+    except OSError as error:
+        log.error("can't delete the trash of the rolling upgrade: %s", error)

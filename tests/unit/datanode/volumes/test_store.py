@@ -464,7 +464,7 @@ def test_a_deletion_is_reported_before_a_new_replica_of_the_block(
     def write_again(paths: list[str]) -> None:
         lab.write([node], lab.block(stamp=1002), DATA)
 
-    monkeypatch.setattr("hdfsd.datanode.volumes.store.delete_files", write_again)
+    monkeypatch.setattr("hdfsd.datanode.volumes.deletions.delete_files", write_again)
     asyncio.run(node.store.invalidate([lab.block()]))
     assert node.listener.seen()[-1] == (BlockStatus.RECEIVED, ID)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import ctypes
 import mmap
@@ -225,7 +226,7 @@ def test_a_replica_that_is_deleted_while_it_is_opened_is_not_served(
     def open_and_delete(*args: Any) -> Any:
         files = open_complete(*args)
         assert files is not None
-        node.store._delete(lab.block())
+        asyncio.run(node.store.invalidate([lab.block()]))
         return files
 
     monkeypatch.setattr(Volume, "open_complete", open_and_delete)
