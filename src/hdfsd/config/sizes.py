@@ -234,6 +234,8 @@ class Sizes:
     replica_objects: int = 1000
     """A DataNode keeps up to this many replicas as objects, which are faster to look up than
     columns."""
+    saved_replicas_from: int = 500
+    """A volume with fewer replicas saves no list of them, because its directories are soon read."""
     queued_changes: int = 100_000
     """The changes that are kept for a silent NameNode. Beyond that, a full report is cheaper."""
     reported_changes: int = 1000

@@ -46,6 +46,7 @@ from hdfsd.datanode.transfer.stalled_writes import StalledWrites
 from hdfsd.datanode.transfer.successors import Successors
 from hdfsd.datanode.transfer.waiting_writers import WaitingWriters
 from hdfsd.datanode.transfer.witnesses import Witnesses
+from hdfsd.datanode.upkeep.list_saver import save_lists
 from hdfsd.datanode.upkeep.volume_changes import VolumeChanges
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.datanode.volumes.volume_list import open_volumes
@@ -113,6 +114,7 @@ class DataNodeServer:
         self._policy = CallPolicy(impersonation, conf=conf)
         self._read_configuration = read_configuration
         self._ending = asyncio.Event()
+        self._stops_cleanly = False
         self._running: asyncio.TaskGroup | None = None
         self._volumes: list[Volume] = []
         self._shared: Shared | None = None
@@ -458,6 +460,14 @@ class DataNodeServer:
         """Serves until cancelled, or until an administrator shuts this DataNode down. Raises
         StorageError when too many volumes have failed, DisallowedDatanode when every NameNode
         refuses this DataNode, and InvariantBroken."""
+        try:
+            await self._serve()
+        except asyncio.CancelledError:
+            self._stops_cleanly = True
+            raise
+        self._stops_cleanly = True
+
+    async def _serve(self) -> None:
         assert self._rpc is not None
         with one_error():
             async with asyncio.TaskGroup() as group:
@@ -556,5 +566,8 @@ class DataNodeServer:
             await self._http.close()
         if self._rpc is not None:
             await self._rpc.stop()
+        if self._stops_cleanly and not self._pools[0].store.changing.locked():
+            stores = [pool.store for pool in self._pools]
+            await asyncio.to_thread(save_lists, stores, self._settings.sizes.saved_replicas_from)
         for volume in (*self._volumes, *self._volumes_in_use()):
             volume.close()

@@ -24,6 +24,7 @@ class VolumeSettings:
     """Whether the scanner skips block files that were accessed within the scan period."""
     block_scan_join_ms: int = setting("dfs.block.scanner.volume.join.timeout.ms", least=0)
     """How long a DataNode waits for the scanner to save its cursors when it stops."""
+    saved_list_expiry_ms: int = setting("dfs.datanode.replica.cache.expiry.time", least=0)
     hang_ms: int = 0
     """The duration of a check from which its volume hangs. With 0, no volume does."""
 

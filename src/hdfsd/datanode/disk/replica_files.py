@@ -287,11 +287,20 @@ class ReplicaFiles:
             raise CorruptData(self.path, at, "the checksum of the chunk is wrong")
         return data
 
-    def verify(self, length: int) -> None:
-        """Verifies the first `length` bytes against their checksums; raises CorruptData."""
+    def verify(self, length: int, start: int = 0) -> None:
+        """Verifies the bytes from the chunk at `start` up to `length`; raises CorruptData."""
         step = self.checksum.chunk_start(_COPY_BYTES) or self.checksum.bytes_per_checksum
-        for offset in range(0, length, step):
+        for offset in range(start, length, step):
             self.read_verified(offset, min(step, length - offset))
+
+    def is_whole_from(self, offset: int) -> bool:
+        """Returns whether the files end together, and their chunks match from `offset` on."""
+        checksum, length = self.checksum, self.data_bytes()
+        try:
+            self.verify(length, checksum.chunk_start(max(0, offset)))
+        except CorruptData:
+            return False
+        return self.meta_bytes() == checksum.meta_bytes(length)
 
     def verified_prefix(self) -> VerifiedPrefix:
         """Verifies the chunks from the first one on, up to one that is torn or damaged."""

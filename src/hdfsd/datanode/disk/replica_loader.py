@@ -10,11 +10,12 @@ import os
 import time
 from array import array
 from collections.abc import Iterable, Iterator
+from contextlib import closing
 
 from hdfsd.base import native
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import BlockId
-from hdfsd.datanode.disk.replica_files import blocks_in, examine
+from hdfsd.datanode.disk.replica_files import ReplicaFiles, blocks_in, examine
 from hdfsd.datanode.replicas import layout
 from hdfsd.datanode.replicas.columns import ReplicaColumns, ReplicaListing, fits_columns
 from hdfsd.datanode.replicas.reconcile import BlockFiles
@@ -70,16 +71,32 @@ def _finalized_in(directory: str, storage_id: str) -> ReplicaColumns | list[Repl
     return replicas
 
 
-def replicas_in(directory: str, storage_id: str, state: ReplicaState) -> Iterator[Replica]:
+def replicas_in(
+    directory: str, storage_id: str, state: ReplicaState, *, skims: bool = False
+) -> Iterator[Replica]:
     """Yields the replicas in a directory; block files without a meta file are logged and left
-    alone."""
+    alone. With `skims`, a replica whose last chunk is good is not read further, and is marked
+    with `is_unverified`."""
     for block_id, files in sorted(blocks_in(directory).items()):
         if files.data_bytes is None:
             continue
         if files.gen_stamp is None:
             log.error("%s/blk_%d has no meta file; it is not served", directory, block_id)
             continue
-        yield load_replica(directory, block_id, files, storage_id, state)
+        stamp, length = files.gen_stamp, files.data_bytes
+        names = layout.block_name(block_id), layout.meta_name(block_id, stamp)
+        if skims and not files.error and _ends_well(*(f"{directory}/{name}" for name in names)):
+            yield Replica(block_id, stamp, state, length, length, storage_id, is_unverified=True)
+        else:
+            yield load_replica(directory, block_id, files, storage_id, state)
+
+
+def _ends_well(path: str, meta_path: str) -> bool:
+    try:
+        with closing(ReplicaFiles.open(path, meta_path)) as files:
+            return files.is_whole_from(files.data_bytes() - 1)
+    except (OSError, CorruptData):
+        return False
 
 
 def load_replica(

@@ -20,6 +20,7 @@ from hdfsd.base.errors import CorruptData, StorageError
 from hdfsd.base.ids import DATANODE_LAYOUT_VERSION, BlockId, NamespaceInfo
 from hdfsd.config.replicas.space import NO_RESERVE, Reserve
 from hdfsd.datanode.disk.disk_calls import DiskCalls
+from hdfsd.datanode.disk.list_file import ListFile
 from hdfsd.datanode.disk.pool_upgrade import PoolUpgrade, unshare
 from hdfsd.datanode.disk.replica_files import ReplicaFiles, blocks_in
 from hdfsd.datanode.disk.replica_loader import load_finalized, load_replica, replicas_in
@@ -33,6 +34,7 @@ from hdfsd.datanode.replicas.columns import ReplicaListing
 from hdfsd.datanode.replicas.dataset import CONCURRENT_RECOVERIES_MAX, StorageUsage
 from hdfsd.datanode.replicas.reconcile import BlockFiles
 from hdfsd.datanode.replicas.replica import Replica
+from hdfsd.datanode.replicas.saved_list import SavedList
 from hdfsd.datanode.replicas.scan_cursor import CURSOR, ScanCursor
 from hdfsd.datanode.replicas.space import (
     RAM_DISK,
@@ -93,6 +95,12 @@ class Volume:
         """A function that returns the timer for the files of one replica, or None."""
         self.hadoop_cache_root = ""
         """The value of dfs.datanode.replica.cache.root.dir."""
+        self.saved_list_expiry_ms = 0
+        """The value of dfs.datanode.replica.cache.expiry.time."""
+        self.has_used_saved_list = False
+        self.is_restoring = False
+        """Whether the trash may have returned replicas that the store does not list."""
+        self._saved: SavedList | None = None
         self._lock: DiskLock | None = lock
         self.unlisted: set[str] = set()
         """The directories that the disk could not list when the volume was loaded."""
@@ -200,6 +208,8 @@ class Volume:
                 sibling.identity = self.identity
             self.identity.write(self.path)
         self._pool = os.path.join(self.path, layout.CURRENT, namespace.block_pool_id)
+        saved = ListFile(self._pool, self.storage_id).take(self.saved_list_expiry_ms)
+        self._saved = None if rollback else saved
         self.upgrade = PoolUpgrade(self._pool)
         self.upgrade.follow(namespace, rollback=rollback)
         if self.identity.layout_version != DATANODE_LAYOUT_VERSION:
@@ -448,6 +458,10 @@ class Volume:
     def keep_writable(self, replica: Replica, within_ms: int) -> None:
         """Lets the writer continue this replica if the DataNode starts again within that time.
         Raises OSError and CorruptData."""
+        with contextlib.closing(self.open_files(replica)) as files:
+            # Only the last DataNode of a pipeline verifies packets, and the next start will not.
+            if not files.is_whole_from(replica.acked):
+                raise CorruptData(files.path, replica.acked, "unacknowledged bytes are damaged")
         self.sync(replica)
         write_marker(
             self.directory_of(replica.block_id, replica.state), replica.block_id, within_ms
@@ -548,29 +562,45 @@ class Volume:
 
     # -- loading
 
+    def save_list(self, replicas: SavedList) -> None:
+        """Saves the finalized replicas for the next start, unless the disk may have others. Raises
+        OSError."""
+        has_faults = self.unlisted or self._failed_syncs or self.calls.hung_s()
+        if self.saved_list_expiry_ms and not (has_faults or self.is_transient or self.is_restoring):
+            self._syncs.check()
+            ListFile(self._pool, self.storage_id).save(replicas, lambda: self._lock is not None)
+
     def load(self) -> ReplicaListing:
         """Returns every replica in the directories; block files without a meta file are logged and
         left alone."""
-        self._finish_moves()
-        self._finalize_saved_copies()
-        listing = load_finalized(
-            self.path, self.finalized_directories(), self.storage_id, self.unlisted
-        )
+        listing = self._load_finalized([*self._finish_moves(), *self._finalize_saved_copies()])
         rbw = os.path.join(self._pool, layout.CURRENT, layout.RBW)
         awaited = take_markers(rbw)
         # If a deleted marker reappeared after a crash, it would apply to later, unsynced data.
         # A killed process may also have left renames out of these directories unsynced.
         sync_directory(rbw)
         sync_directory(os.path.join(self._pool, layout.TMP))
-        for replica in replicas_in(rbw, self.storage_id, ReplicaState.RWR):
+        for replica in replicas_in(rbw, self.storage_id, ReplicaState.RWR, skims=True):
             if replica.block_id in awaited and self._is_whole(replica):
-                replica = replace(replica, state=ReplicaState.RBW)
+                replica = replace(replica, state=ReplicaState.RBW, is_unverified=False)
             listing.append(replica)
         return listing
 
-    def _finalize_saved_copies(self) -> None:
+    def _load_finalized(self, moved: Sequence[BlockId]) -> ReplicaListing:
+        saved, self._saved = self._saved, None
+        if saved is None:
+            every = self.finalized_directories()
+            return load_finalized(self.path, every, self.storage_id, self.unlisted)
+        log.info("%s: using the list of replicas that was saved at the last stop", self.path)
+        saved, self.has_used_saved_list = saved.doubting(moved), True
+        rest = [self.directory_of(BlockId(key), ReplicaState.FINALIZED) for key in saved.doubtful]
+        listing = load_finalized(self.path, rest, self.storage_id, self.unlisted)
+        listing.columns |= saved.columns
+        return listing
+
+    def _finalize_saved_copies(self) -> Iterator[BlockId]:
         """Moves the saved copies of replicas in memory to `finalized`, because the memory may have
-        been lost. A file whose partner was moved before a crash follows it."""
+        been lost. A file whose partner was moved before a crash follows it. Yields the blocks."""
         if not os.path.isdir(self._lazy_root):
             return
         for directory, _, names in os.walk(self._lazy_root, onerror=_raise):
@@ -586,17 +616,19 @@ class Volume:
                         else:
                             os.rename(saved, path)
                 sync_directory(target)
+                yield block_id
 
     def _is_whole(self, replica: Replica) -> bool:
         return not replica.corrupt and os.stat(self.paths_of(replica)[0]).st_size == replica.on_disk
 
-    def _finish_moves(self) -> None:
+    def _finish_moves(self) -> Iterator[BlockId]:
         """Completes a `move` that a crash interrupted, by moving the block file into the directory
-        of its meta file."""
+        of its meta file. Yields the blocks."""
         for block_id, files in blocks_in(self.directory_of(BlockId(0), ReplicaState.RBW)).items():
             if (has_data := files.data_bytes is not None) is (files.gen_stamp is None):
                 with _skipping_bad_inode():
                     self._finish_move(block_id, has_data=has_data)
+                yield block_id
 
     def _finish_move(self, block_id: BlockId, *, has_data: bool) -> None:
         others = self.finalized_files(block_id)

@@ -16,6 +16,7 @@ FINALIZED = "finalized"
 RBW = "rbw"
 LAZY_PERSIST = "lazypersist"
 TMP = "tmp"
+SAVED_LIST = "hdfsd-replicas"
 TRASH = "trash"
 SUBDIR = "subdir"
 SUBDIRS = frozenset(f"{SUBDIR}{number}" for number in range(32))

@@ -84,6 +84,8 @@ class Replica:
     recovery_id: GenStamp = NO_RECOVERY
     original: ReplicaState | None = None
     """The state before recovery began; set in RUR only."""
+    is_unverified: bool = False
+    """Whether the start has read only the end of this RWR replica. Its good part may be shorter."""
 
     @property
     def block(self) -> Block:

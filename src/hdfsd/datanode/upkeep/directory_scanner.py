@@ -25,6 +25,8 @@ from hdfsd.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 SECOND_MS = 1_000
+SAVED_LIST_CHECK_MS = 300_000
+"""The latest time after a start at which the volumes that used a saved list are scanned."""
 
 
 class DirectoryScanner:
@@ -55,6 +57,11 @@ class DirectoryScanner:
 
     def _run(self, first_ms: int) -> None:
         due = time.monotonic() + first_ms / 1000
+        if first_ms > SAVED_LIST_CHECK_MS:
+            self._stopping.wait(SAVED_LIST_CHECK_MS / 1000)
+            for volume in self._store.volumes:
+                if volume.has_used_saved_list and not self._stopping.is_set():
+                    self._scan_volume(volume)
         while not self._stopping.wait(max(0, due - time.monotonic())):
             self.scan()
             due += self._interval_ms / 1000

@@ -66,7 +66,7 @@ class LocalRecovery:
         while True:
             with self._lock_of(block):
                 with self._replicas.lock:
-                    replica = self._replicas.get(block.block_id)
+                    replica = self._replicas.get_verified(block.block_id)
                     if replica is None and block.block_id in self._replicas.lost_open:
                         # The NameNode did not know of the failure when it chose the DataNodes.
                         self._replicas.lost_open.remove(block.block_id)

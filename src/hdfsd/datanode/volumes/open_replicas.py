@@ -291,6 +291,9 @@ class OpenReplicas:
         if (existing := self._replicas.find(block.block_id)) is not None:
             refuse(existing, block)
             self.stop_writer(block.block_id, block.gen_stamp)
+            if is_left_behind(existing, block):
+                with self._lock:
+                    self._replicas.get_verified(block.block_id)
         reservation = self._volumes.reservation(block)
         volume = choose(reservation)
         replica = Replica(block.block_id, block.gen_stamp, state, 0, 0, volume.storage_id)

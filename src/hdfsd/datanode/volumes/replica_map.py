@@ -13,6 +13,7 @@ import logging
 import os
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import replace
@@ -37,7 +38,7 @@ _USUAL_CHECKSUM = ChunkChecksum()
 
 
 class ReplicaMap:
-    """The replicas by block id. Callers must hold `lock`, except for the first three methods."""
+    """The replicas by block id. Callers must hold `lock`, except for the first methods."""
 
     def __init__(
         self, listener: ReplicaListener, activity: Activity | None = None, sizes: Sizes = ORDINARY
@@ -67,6 +68,7 @@ class ReplicaMap:
         self._volumes: dict[str, Volume] = {}
         """The volumes by storage id. Failed volumes stay here, because writers that end later still
         refer to them."""
+        self._is_closed = False
         self._removals = itertools.count()
         self._claims: dict[BlockId, _Claim] = {}
 
@@ -90,6 +92,19 @@ class ReplicaMap:
             storage_ids = list(self._volumes)
         return {one: _without_temporary(listings[one]).without(doomed) for one in storage_ids}
 
+    def verify_rivals(self, volume: Volume, listing: ReplicaListing) -> None:
+        """Verifies the unfinished replicas that `add_volume` will rank against another copy."""
+        with self.lock:
+            known = [r for one in self._replicas.listings().values() for r in one.objects]
+        unverified = {r.block_id for r in (*known, *listing.objects) if r.is_unverified}
+        copies = Counter(replica.block_id for replica in listing.select(unverified))
+        with self.lock:
+            rivals = {one for one in copies if self.get_verified(one) or copies[one] > 1}
+        listing.objects = [
+            volume.read_again(one) if one.is_unverified and one.block_id in rivals else one
+            for one in listing.objects
+        ]
+
     @staticmethod
     def now_ms() -> int:
         """Returns the time for `rereads`."""
@@ -102,9 +117,33 @@ class ReplicaMap:
 
     def at_disk(self, block_id: BlockId, volume: Volume) -> AbstractContextManager[None]:
         """Returns a context for disk calls on a block that the caller has looked up. The lock is
-        free inside it. Its end raises OSError if the volume has been removed."""
+        free inside it. Its end raises OSError if the volume has been removed, and after
+        `close` this call does."""
         self.settle(block_id)
+        if self._is_closed:
+            raise OSError(errno.ESHUTDOWN, "this DataNode is stopping", volume.path)
         return _Claim(self.lock, self._claims, block_id, volume)
+
+    def close(self) -> tuple[dict[str, ReplicaListing], list[BlockId]]:
+        """Ends all changes of replicas. Returns the replicas by storage id, and the blocks that
+        have further files or are still changing."""
+        self._is_closed = True
+        return self._replicas.listings(), [*self._claims, *self.duplicates]
+
+    def get_verified(self, block_id: BlockId) -> Replica | None:
+        """Works like `get`, but first reads a replica that the start has left unverified. Use it
+        before any decision that depends on the length of an RWR replica (R1)."""
+        replica = self.get(block_id)
+        if replica is None or not replica.is_unverified:
+            return replica
+        volume = self.volume_of(replica)
+        with _Claim(self.lock, self._claims, block_id, volume, checks=False):
+            found = volume.read_again(replica)
+        if self._replicas.get(block_id) is replica:
+            self.set(found)
+            if found.corrupt:
+                self._listener.replica_corrupt(found.block, found.storage_id, found.corrupt)
+        return self._current(block_id)
 
     def open_files(self, replica: Replica) -> ReplicaFiles:
         """Opens a replica that the caller has looked up, for reading. Its writer may extend it

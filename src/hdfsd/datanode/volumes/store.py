@@ -37,6 +37,7 @@ from hdfsd.datanode.replicas.columns import ReplicaListing
 from hdfsd.datanode.replicas.dataset import ReplicaListener, StorageUsage
 from hdfsd.datanode.replicas.reconcile import ReconcileAction, Reconciliation, compare
 from hdfsd.datanode.replicas.replica import NOT_LOADED, Replica
+from hdfsd.datanode.replicas.saved_list import SavedList
 from hdfsd.datanode.replicas.space import Reservation
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
 from hdfsd.datanode.volumes.corrupt_replicas import CorruptReplicas
@@ -169,6 +170,16 @@ class Store:
         for writer in writers:
             writer.wait(max(0.0, end_s - time.monotonic()))
 
+    def close(self) -> dict[Volume, SavedList]:
+        """Ends all changes of replicas for good, and returns what the next start may rely on."""
+        if self._namespace is None:
+            return {}
+        with self._replicas.lock:
+            listings, unsettled = self._replicas.close()
+            unsettled += self.moves.switching
+            volumes = self.volumes
+        return {one: SavedList.of(listings[one.storage_id], unsettled) for one in volumes}
+
     def _reserve_memory(self, reservation: Reservation) -> Volume | None:
         """Reserves space in memory. If this pool has nothing to evict, the others make room."""
         for store in (self, *(other for other in tuple(self.all_pools) if other is not self)):
@@ -227,7 +238,9 @@ class Store:
             for volume, found in zip(volumes, loaded, strict=True):
                 if isinstance(found, Exception):
                     self.fail_volume(volume, str(found))
-                elif not volume.failed:
+                    continue
+                self._replicas.verify_rivals(volume, found)
+                if not volume.failed:
                     self._replicas.add_volume(volume, found)
         for volume in self._volumes.in_use:
             for replica in self.listing(volume.storage_id).objects:
@@ -355,7 +368,8 @@ class Store:
             return ReplicaListing()  # `attach` loads this volume with the others.
         volume.attach(self._namespace, self.datanode_uuid, f"DS-{uuid.uuid4()}")
         volume.check()
-        return volume.load()
+        self._replicas.verify_rivals(volume, listing := volume.load())
+        return listing
 
     def remove_volume(self, path: str) -> None:
         """Stops using a volume in all block pools. Its replicas stay on the disk, but no longer
@@ -524,6 +538,7 @@ class Store:
             with suppress(DiskHangs):  # The next heartbeat leads here again.
                 if not await volume.calls.in_thread(lambda one: one.has_previous, trash):
                     trash.finalize()
+                    volume.is_restoring = True
                     _in_background("trash", self._restore, volume, trash)
 
     def _restore(self, volume: Volume, trash: Trash) -> None:
@@ -539,6 +554,7 @@ class Store:
                 trash.clear()
             for block_id in blocks:
                 self.reconcile(volume, block_id)
+            volume.is_restoring = False
         except (OSError, HdfsdError) as error:
             log.error("can't restore the trash of the rolling upgrade: %s", error)
 

@@ -26,7 +26,7 @@ from hdfsd.sim.ports.world import Process
 PACKAGES = ("hdfsd.datanode.", "hdfsd.client.", "hdfsd.transfer.", "hdfsd.storage.directory_sync")
 NAMES = (
     *("os", "shutil", "socket", "select", "threading", "time", "uuid", "random"),
-    *("ThreadPoolExecutor", "wait", "start_writeback", "native"),
+    *("ThreadPoolExecutor", "wait", "start_writeback", "sync_file_system", "native"),
 )
 _current: contextvars.ContextVar[System] = contextvars.ContextVar("hdfsd.sim.blocks.system")
 
@@ -57,6 +57,7 @@ class System:
         if isinstance(disk := process.machine.platter, VolumeDisk):
             self.os = FileCalls(disk, threads, sockets)
             self.open = self.os.open_file
+            self.sync_file_system = self.os.sync_file_system
             self.start_writeback = lambda *arguments: None
         _current.set(self)
         process.lane.context.run(_current.set, self)

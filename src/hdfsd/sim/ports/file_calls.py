@@ -32,6 +32,8 @@ class Entry(NamedTuple):
     st_nlink: int = 1
     st_mode: int = 0o644
     is_readable: bool = True
+    st_ino: int = 0
+    st_ctime_ns: int = 0
 
     @property
     def name(self) -> str:
@@ -227,6 +229,10 @@ class FileCalls:
             disk.sync_directory(node)
 
     fdatasync = fsync
+
+    def sync_file_system(self, path: str) -> None:
+        self._step(path)
+        self._disk.write_back()
 
     @contextlib.contextmanager
     def open_file(self, path: str, mode: str = "r", **text: str) -> Iterator[io.IOBase]:

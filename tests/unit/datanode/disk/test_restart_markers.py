@@ -12,6 +12,8 @@ import pytest
 
 from hdfsd.base.errors import IOFault
 from hdfsd.base.ids import BlockId
+from hdfsd.datanode.volumes.open_replicas import Writer
+from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.packets import Stage, Status
 from hdfsd.wire.replica_state import ReplicaState
 
@@ -87,6 +89,17 @@ def test_a_marker_does_not_vouch_for_a_damaged_replica(lab: Any) -> None:
     node = lab.start()
     announce_restart(node, begin_to_write(lab, [node]))
     os.truncate(node.files(f"current/rbw/blk_{ID}")[0], 600)
+    assert lab.restart(node).store.find(ID).state is ReplicaState.RWR
+
+
+def test_a_packet_that_arrived_damaged_gets_no_marker(lab: Any) -> None:
+    node, crc = lab.start(), ChunkChecksum()
+    replicas = node.store.open_replicas
+    opened = replicas.create_rbw(lab.block(), crc, Writer(lambda: None), storage_type="DISK")
+    opened.files.write(0, [bytes(512), DATA[512:1024]], crc.crcs(DATA[:1024]))
+    replicas.advance(opened, 1024, b"")
+    replicas.close(opened)
+    asyncio.run(node.store.evict_writers(for_restart=True))
     assert lab.restart(node).store.find(ID).state is ReplicaState.RWR
 
 

@@ -131,3 +131,27 @@ def test_a_failed_sync_tears_a_replica(lab: Any, monkeypatch: pytest.MonkeyPatch
     offered = recover(node, lab.block(), 1004)
     assert (offered.original, offered.on_disk) == (ReplicaState.RWR, 1024)
     assert update(node, offered.block, 1004, 1024).state is ReplicaState.FINALIZED
+
+
+def make_hole(path: Path) -> None:
+    with path.open("r+b") as file:
+        file.seek(1024)
+        file.write(bytes(512))
+
+
+def test_the_recovery_finds_a_hole_that_the_start_has_not_read(lab: Any) -> None:
+    make_hole(files_of(node := broken_off(lab))[0])
+    node = lab.restart(node)
+    assert (node.store.find(ID).on_disk, node.store.find(ID).visible) == (5000, -1)
+    assert recover(node, lab.block(), 1003).on_disk == 1024
+
+
+@pytest.mark.parametrize("torn", [0, 1])
+def test_two_copies_are_ranked_by_their_verified_lengths(lab: Any, torn: int) -> None:
+    node = lab.start("DISK", "DISK")
+    for number, rbw in enumerate(node.files("current/rbw")):
+        data = DATA[: 5000 if number == torn else 3000]
+        (rbw / f"blk_{ID}").write_bytes(data)
+        (rbw / f"blk_{ID}_1001.meta").write_bytes(CRC.meta_header() + CRC.crcs(data))
+    make_hole(node.files(f"current/rbw/blk_{ID}")[torn])
+    assert recover(lab.restart(node), lab.block(), 1003).on_disk == 3000
