@@ -30,13 +30,13 @@ class EventLoopListener:
         self.nameservice: Nameservice | None = None
         self._changes: deque[tuple[BlockChange, int]] = deque()
         self._timer: asyncio.TimerHandle | None = None
-        """A timer that runs for RECEIVING_DELAY_MS after a replica was finished. A new replica does
-        not wake the event loop meanwhile, because its report may wait that long."""
+        """A timer that runs for RECEIVING_DELAY_MS after a replica was finished or deleted. New and
+        deleted replicas do not wake the event loop meanwhile: their reports may wait that long."""
 
     def replica_changed(self, change: BlockChange) -> None:
         self._changes.append((change, self._now_ms()))
         is_new = change.status is BlockStatus.RECEIVING and not change.block.num_bytes
-        if not (self._timer and is_new):
+        if not (self._timer and (is_new or change.status is BlockStatus.DELETED)):
             self._loop.call_soon_threadsafe(self._pass_changes)
 
     def replica_corrupt(self, block: Block, storage_id: str, reason: str) -> None:
@@ -51,7 +51,7 @@ class EventLoopListener:
 
     def _pass_changes(self) -> None:
         assert self.nameservice is not None
-        if self._changes and self._changes[-1][0].status is BlockStatus.RECEIVED and self._defers:
+        if self._changes and self._changes[-1][0].status != BlockStatus.RECEIVING and self._defers:
             if self._timer is not None:
                 self._timer.cancel()
             self._timer = self._loop.call_later(RECEIVING_DELAY_MS / 1000, self._end_deferring)

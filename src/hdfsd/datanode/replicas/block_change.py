@@ -10,7 +10,8 @@ from hdfsd.datanode.replicas.replica import Replica
 
 RECEIVING_DELAY_MS = 20
 """How long the report of a new replica waits. A small file's replica is finished by then, and so
-needs only one report. Hadoop waits until the next heartbeat."""
+needs only one report. Deletions wait as long, so that many share a call. Hadoop waits until the
+next heartbeat."""
 BUSY_STANDBY_DELAY_MS = 50
 """How long a busy DataNode collects the changes for a standby, so that they share one call."""
 BUSY_TRANSFERS_MIN = 5
@@ -55,6 +56,6 @@ class BlockChange:
         client of the receiving NameNode may be waiting for the report."""
         if transfers >= BUSY_TRANSFERS_MIN and not is_awaited:
             interval_ms = max(interval_ms, BUSY_STANDBY_DELAY_MS)
-        if self.status is BlockStatus.RECEIVING:
+        if self.status is not BlockStatus.RECEIVED:
             return max(interval_ms, RECEIVING_DELAY_MS)
         return interval_ms
