@@ -115,13 +115,16 @@ class Story:
         await self._start_and_compare()
         if not any(volume.has_used_saved_list for volume in self._store("dn1").volumes):
             self.faults.add("no list is used")
+        await asyncio.sleep(SETTLE_S)
         await self._write("/new", blocks=2, replication=2)
         node.process.kill()
         await self._start_and_compare()
 
     async def _start_and_compare(self) -> None:
         self.cluster.nodes["dn1/datanode"].may_run.set()
-        await asyncio.sleep(SETTLE_S)
+        old = self._store("dn1")
+        while (new := self._store("dn1")) is old or not new.namespace:  # noqa: ASYNC110 - no event
+            await asyncio.sleep(0.01)
         stored: dict[int, int] = {
             block_id: len(file.data)
             for path, file in self.cluster.disks["dn1"].files()
