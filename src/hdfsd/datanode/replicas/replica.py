@@ -8,7 +8,7 @@ recoverRbw, recoverCheck, initReplicaRecovery, updateReplicaUnderRecovery).
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import Enum
 
 from hdfsd.base.errors import IOFault, RecoveryInProgress, RemoteFault, ReplicaNotFound
@@ -84,7 +84,7 @@ class Replica:
     recovery_id: GenStamp = NO_RECOVERY
     original: ReplicaState | None = None
     """The state before recovery began; set in RUR only."""
-    is_unverified: bool = False
+    is_unverified: bool = field(default=False, compare=False)
     """Whether the start has read only the end of this RWR replica. Its good part may be shorter."""
 
     @property
