@@ -54,8 +54,10 @@ def start_clients(stack: ExitStack) -> dict[str, subprocess.Popen[str]]:
     if (lib := hadoop.jars()) is None:
         raise SystemExit("Hadoop's jars or java are missing: run this through make")
     far = HOSTS[DELAY_MS]
-    settings = {"dfs.datanode.hostname": far, "dfs.datanode.synconclose": "false"}
-    cluster = HdfsdCluster("--journalnodes", "1", "--owner", str(os.getpid()), settings=settings)
+    settings = {"dfs.datanode.synconclose": "false"}
+    cluster = HdfsdCluster(
+        "--journalnodes", "1", "--advertise", far, "--owner", str(os.getpid()), settings=settings
+    )
     stack.enter_context(closing(cluster)).start()
     namenode = cluster.active()
     datanodes = [daemon.address("data") for daemon in cluster.record.plan.of_role("datanode")]
