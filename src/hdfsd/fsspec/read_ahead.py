@@ -21,8 +21,8 @@ GROWTH = 8
 """The size of a request, as a multiple of the bytes that were read in order before it."""
 SKIP_BYTES_MAX = 256 << 10
 """The longest seek for which a running request is continued."""
-JOIN_BYTES_MAX = 4 << 20
-"""Longer results are collected in a growing buffer, which never holds the data twice."""
+LONG_RUN_BYTES = 1 << 20
+"""After so many bytes in order, the rest of the file is requested."""
 
 
 class ReadAhead(BaseCache):  # type: ignore[misc]
@@ -56,9 +56,8 @@ class ReadAhead(BaseCache):  # type: ignore[misc]
         self._move_to(start, end)
         if end <= self._end:
             return self._piece[start - self._start : end - self._start]
-        if end - start <= JOIN_BYTES_MAX:
-            return b"".join(self.views(start, end))
-        data = io.BytesIO()
+        # Unlike a join, the buffer never holds the data twice.
+        data = io.BytesIO(bytes(end - start))
         data.writelines(self.views(start, end))
         return data.getvalue()
 
@@ -104,7 +103,9 @@ class ReadAhead(BaseCache):  # type: ignore[misc]
         run_bytes = start - self._run_start
         # Two adjacent reads in the middle of a file, such as two columns, are no scan yet.
         is_scan = not self._run_start or run_bytes >= 2 * (end - start)
-        ahead = GROWTH * run_bytes if is_scan else 0
+        ahead = 0
+        if is_scan:
+            ahead = GROWTH * run_bytes if run_bytes < LONG_RUN_BYTES else self.size
         if ahead > self.blocksize and not session.paused_reads.make_room():
             ahead = self.blocksize
         end = min(self.size, max(end, start + max(ahead, self._least_bytes)))

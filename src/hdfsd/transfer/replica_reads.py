@@ -14,6 +14,10 @@ from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
 from hdfsd.wire.messages import data_transfer
 from hdfsd.wire.packets import Packet, Status, delimited, packet_bytes_wanted, scan_packet
 
+RUN_BYTES = 256 << 10
+"""The size of the further packets that join a piece. The memory of larger pieces would go back to
+the system after each use, and page faults would cost more than the rest of the read."""
+
 
 class BadReplica(HdfsdError):
     """The data from a DataNode does not match its checksums."""
@@ -41,9 +45,9 @@ def replied_pieces(
     while not (packet := _first_packet(stream, on_wait)).last:
         used, piece = 0, b""
         if is_native:
-            # One call takes all sound packets that have arrived.
+            stop = min(stream.end, packet.end + RUN_BYTES)
             used, piece = native.extension.verified_data(
-                kind, sent.bytesPerChecksum, stream.view[stream.start : stream.end], offset, end
+                kind, sent.bytesPerChecksum, stream.view[stream.start : stop], offset, end
             )
         if not used:
             used, piece = packet.end - stream.start, _data_of(packet, stream, checksum, offset, end)

@@ -539,6 +539,19 @@ def test_pandas_pyarrow_polars_and_duckdb(cluster: MiniCluster, top: str) -> Non
 # -- faults, which come last
 
 
+def test_direct_lookups_leave_a_namenode_that_became_standby(
+    connect: Connect, cluster: MiniCluster, top: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(direct_lookups, "PATIENCE_S", 60)
+    with connect() as reader, connect() as writer:
+        assert not any(reader.ls(top) for _ in range(2 * direct_lookups.CALLS_MIN))
+        old = cluster.wait_for_active()["id"]
+        new = next(name for name in cluster.ids("namenode") if name != old)
+        assert cluster.hdfsd("haadmin", "-failover", old, new).returncode == 0
+        writer.mkdir(f"{top}/d")
+        assert reader.ls(top, detail=False) == [f"{top}/d"]
+
+
 def test_files_continue_through_a_failover_and_the_loss_of_a_datanode(
     fs: HdfsdFileSystem, cluster: MiniCluster, top: str, calls: list[str]
 ) -> None:

@@ -1,0 +1,33 @@
+"""The kept connections of the fsspec file system work with Hadoop's daemons."""
+
+from __future__ import annotations
+
+import random
+from unittest.mock import patch
+
+import pytest
+
+from hdfsd.fsspec import HdfsdFileSystem
+from hdfsd.transfer.stream import Stream
+from tests.interop.clusters import running_server
+from tests.interop.hadoop import HADOOP, Hadoop
+
+pytestmark = pytest.mark.interop
+
+
+def test_reads_and_listings(hadoop: Hadoop) -> None:
+    data = random.Random(1).randbytes(5_000_000)
+    files = {f"/d/{number:02}": data[: 999 * number] for number in range(12)}
+    with running_server(hadoop, HADOOP) as cluster, HdfsdFileSystem(conf_dir=cluster.conf) as fs:
+        fs.pipe(files | {"/large": data}, block_size=2 << 20)
+        assert fs.cat("/d/*") == files
+        assert [fs.info(name) for name in files] == fs.ls("/d")
+        with (
+            patch.object(Stream, "connect", wraps=Stream.connect) as connect,
+            fs.open("/large") as file,
+        ):
+            assert b"".join(iter(lambda: file.read(50_000), b"")) == data
+            for at in range(7, len(data), 300_001):
+                file.seek(at)
+                assert file.read(1000) == data[at : at + 1000]
+        assert connect.call_count <= 4
