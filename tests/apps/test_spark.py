@@ -1,9 +1,11 @@
-"""Spark writes Parquet files, a Delta Lake table and a stream while daemons are killed."""
+"""Spark writes Parquet files, a Delta Lake table and a stream while daemons are killed. It also
+shares a table with PyIceberg."""
 
 from __future__ import annotations
 
 import json
 import shlex
+import sys
 from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path
@@ -13,6 +15,7 @@ import pytest
 from tests.apps.harness import Application, Program
 from tests.interop.hadoop import HOST, JVM
 from tests.support.real.mini_cluster import StartCluster
+from tests.system.page_commands import blocks_of
 
 pytestmark = [pytest.mark.apps, pytest.mark.timeout(3600)]
 
@@ -27,16 +30,22 @@ def spark(application: Application, downloads: Path) -> Start:
     return starter_of(application, downloads)
 
 
-def starter_of(application: Application, downloads: Path) -> Start:
-    """Returns a function that starts a kind of job under a name, with further variables."""
+def starter_of(
+    application: Application,
+    downloads: Path,
+    program: Path = JOBS,
+    jars: tuple[str, ...] = ("delta",),
+) -> Start:
+    """Returns a function that starts the program under a name, with arguments and variables."""
     python = str(downloads / "pyspark/bin/python")
+    class_path = [str(path) for name in jars for path in downloads.glob(f"spark/{name}-*.jar")]
     options = (
         *("--driver-memory", "1g", "--driver-java-options", " ".join(JVM)),
-        *("--driver-class-path", ":".join(map(str, downloads.glob("spark/delta-*.jar")))),
+        *("--driver-class-path", ":".join(class_path)),
     )
-    return lambda name, kind, **variables: application.start(
+    return lambda name, *arguments, **variables: application.start(
         name,
-        [python, str(JOBS), kind],
+        [python, str(program), *arguments],
         PYSPARK_PYTHON=python,
         PYSPARK_SUBMIT_ARGS=shlex.join([*options, "pyspark-shell"]),
         SPARK_LOCAL_IP=HOST,
@@ -86,6 +95,27 @@ def test_a_stream_resumes_from_its_checkpoint(application: Application, spark: S
     batches = table["rows"] // ROWS
     assert batches > int(resumed.reports("round")[-1])
     assert table == each_row_once(batches)
+
+
+def test_pyiceberg_appends_to_a_table_of_spark(application: Application, downloads: Path) -> None:
+    page = blocks_of("docs/users/hdfs-urls.md")
+    settings, sql, recipe = (block for block in page if block.section == "PyIceberg")
+    (application.directory / settings.title).write_text(settings.text)
+    start = starter_of(application, downloads, JOBS.with_stem("statements"), ("iceberg", "sqlite"))
+    spark = start("spark", SPARK_CONF_DIR=str(application.directory))
+    spark.send(sql.text.strip())
+    spark.wait_for("rows", sql.text.count(";"))
+
+    check = "assert 'libjvm' not in open('/proc/self/maps').read()"
+    command = ["env", "PATH=", "JAVA_HOME=", sys.executable, "-c", recipe.text + check]
+    python = application.start("pyiceberg", command)
+    python.finish()
+    assert python.reports("{'year':") == ["[2024, 2025, 2026], 'total': [2, 3, 4]}"]
+
+    spark.send("REFRESH TABLE lake.shop.sales")
+    spark.send("SELECT * FROM lake.shop.sales ORDER BY year")
+    spark.finish()
+    assert json.loads(spark.reports("rows")[-1]) == [[2024, 2], [2025, 3], [2026, 4]]
 
 
 @pytest.mark.usefixtures("kerberos")

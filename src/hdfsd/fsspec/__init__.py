@@ -2,5 +2,6 @@
 first."""
 
 from hdfsd.fsspec.filesystem import HdfsdFileSystem
+from hdfsd.fsspec.hdfs_scheme import register_hdfs
 
-__all__ = ["HdfsdFileSystem"]
+__all__ = ["HdfsdFileSystem", "register_hdfs"]

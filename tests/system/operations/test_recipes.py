@@ -121,6 +121,19 @@ def web_address(name: str) -> Names:
     return lambda cluster: {name: f"localhost:{cluster.address('nn1', 'http').port}"}
 
 
+ICEBERG_TABLE = """python - <<'END'
+import fsspec, pyarrow
+from pyiceberg.catalog import load_catalog
+from pyiceberg.io import FSSPEC_FILE_IO
+from pyiceberg.io.fsspec import SCHEME_TO_FS
+
+SCHEME_TO_FS["hdfs"] = lambda _: fsspec.filesystem("hdfsd")
+catalog = load_catalog("lake", uri="sqlite:///catalog.db", **{"py-io-impl": FSSPEC_FILE_IO})
+catalog.create_namespace("shop")
+rows = pyarrow.table({"year": [2025], "total": [3]})
+catalog.create_table("shop.sales", rows.schema, "hdfs://hdfsd/sales").append(rows)
+END"""
+"""Writes a table in place of Spark. tests/apps/test_spark.py runs the same recipe with Spark."""
 SECURE = ("--secure", *SMALL)
 RECIPES = (
     Recipe(
@@ -139,6 +152,12 @@ RECIPES = (
     Recipe(page="users/distcp", then="hdfsd dfs -cat /copy/a.csv", prints="^year,sum$"),
     Recipe(page="users/mount", sections=("Mounting HDFS",), prints="^hdfs/greeting:hello$"),
     Recipe(page="users/fsspec", prints=r"hello(?s:.*)2026(?s:.*)2026", is_in_gate=True),
+    Recipe(
+        page="users/hdfs-urls",
+        given=ICEBERG_TABLE,
+        prints=r"2025 +3$(?s:.*)'year': \[2025, 2026\], 'total': \[3, 4\]",
+        is_in_gate=True,
+    ),
     Recipe(
         page="users/local-cluster",
         cluster=None,
