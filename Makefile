@@ -70,7 +70,7 @@ export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
   campaigns campaign-coverage \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs site \
   bench-outages bench-repairs bench-failover bench-lock-outages bench-checkpoint bench-journal-kinds \
-  bench-observers bench-shell bench-soak lock clean
+  bench-observers bench-shell bench-soak bench-datanode-start bench-datanode-memory dense-packages lock clean
 
 help:
 	@echo "Every day:"
@@ -124,6 +124,7 @@ help:
 	@echo "make bench-check    the same, and fail if a ratio is worse than in the last full run"
 	@echo "make bench-outages  how long applications stand still when a machine or disk fails (needs root)"
 	@echo "make bench-warehouse  a large namespace through lost racks, checkpoints and deletions"
+	@echo "make bench-dense    a DataNode with many replicas, many streams and a long link (needs root)"
 	@echo "make bench-slopes   costs of 1,000 DataNodes, and of up to 2,000 connections"
 	@echo "make bench-age      a cluster of ten years against a new one, and all periodic jobs"
 	@echo "make bench-journal  compare only the JournalNodes, with the same writers"
@@ -417,7 +418,12 @@ $(BENCH_VENV)/.pyarrow: $(BENCH_VENV)/.ready
 
 bench-copies: $(RCLONE) $(HADOOP)/distcp/.complete
 
-FURTHER_TABLES := $(addprefix bench-,warehouse journal serial-reads large-blocks datanode-start large-pair slopes \
+bench-dense: dense-packages
+dense-packages:
+	@scripts/need ip iproute2 bench-dense cc gcc bench-dense /sbin/mkfs.ext4 e2fsprogs bench-dense \
+	  jcmd default-jdk-headless bench-dense
+
+FURTHER_TABLES := $(addprefix bench-,warehouse journal serial-reads large-blocks dense large-pair slopes \
   features python-reads python-clients usage first-file copies mirror-lag durable-close outages age)
 
 bench:
@@ -436,6 +442,10 @@ bench-failover bench-lock-outages: bench-outages
 
 # These targets run a part of another benchmark.
 bench-checkpoint: bench-warehouse
+bench-datanode-start:
+	$(MAKE) bench-dense BENCH_LIB=$(BENCH_LIB) BENCH="--only replicas $(BENCH)"
+bench-datanode-memory:
+	$(MAKE) bench-dense BENCH_LIB=$(BENCH_LIB) BENCH="--only replicas streams $(BENCH)"
 bench-journal-kinds:
 	$(MAKE) bench-journal BENCH_LIB=$(BENCH_LIB) BENCH="--kinds $(BENCH)"
 bench-observers:

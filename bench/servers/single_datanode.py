@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from time import monotonic, sleep
@@ -25,20 +25,21 @@ REPORTED = {"Hadoop": "Successfully sent block report", "hdfsd": "sent a full bl
 class DataNode:
     """A DataNode's directories, which either side can serve."""
 
+    log4j = hadoop.LOG4J + LOG_REPORTS
+    jvm_options: tuple[str, ...] = ()
     _process: subprocess.Popen[bytes]
 
-    def __init__(self, directory: Path, namenode: Address, volumes: int = 1) -> None:
+    def __init__(self, directory: Path, namenode: Address) -> None:
         directory.mkdir()
-        self.volumes = [directory / f"data{number}" for number in range(volumes)]
+        self.volumes = [directory / "data"]
         self.log = directory / "log"
         self._conf = directory / "conf"
         self._core = {"fs.defaultFS": f"hdfs://{namenode}", "hadoop.tmp.dir": str(directory)}
-        data, ipc, http = hadoop.free_ports(3)
+        self.port, self.ipc_port, self.http_port = hadoop.free_ports(3)
         self._settings = {
-            "dfs.datanode.data.dir": ",".join(f"file://{path}" for path in self.volumes),
-            "dfs.datanode.address": f"{hadoop.HOST}:{data}",
-            "dfs.datanode.ipc.address": f"{hadoop.HOST}:{ipc}",
-            "dfs.datanode.http.address": f"{hadoop.HOST}:{http}",
+            "dfs.datanode.address": f"{hadoop.HOST}:{self.port}",
+            "dfs.datanode.ipc.address": f"{hadoop.HOST}:{self.ipc_port}",
+            "dfs.datanode.http.address": f"{hadoop.HOST}:{self.http_port}",
             "dfs.datanode.hostname": hadoop.HOST,
             "dfs.datanode.synconclose": "false",
             "dfs.block.scanner.volume.bytes.per.second": "0",
@@ -58,10 +59,12 @@ class DataNode:
     ) -> Iterator[float]:
         """Runs the DataNode, and kills it afterwards. Yields the seconds until its first full block
         report was answered. Raises RuntimeError."""
-        conf = hadoop.write_conf(self._conf, self._core, {**self._settings, **(settings or {})})
-        (conf / "log4j.properties").write_text(f"{hadoop.LOG4J}{LOG_REPORTS}")
+        keys = {**self._settings, **(settings or {})}
+        keys["dfs.datanode.data.dir"] = ",".join(f"file://{path}" for path in self.volumes)
+        conf = hadoop.write_conf(self._conf, self._core, keys)
+        (conf / "log4j.properties").write_text(self.log4j)
         ours = [sys.executable, "-m", "hdfsd.cli.main", "datanode", "--config", str(conf)]
-        command = ours if side == "hdfsd" else java(conf, hadoop.DATANODE)
+        command = ours if side == "hdfsd" else java(conf, *self.jvm_options, hadoop.DATANODE)
         variables, began = {**os.environ, **(environment or {})}, monotonic()
         with open(self.log, "wb") as output:
             self._process = subprocess.Popen(command, stdout=output, stderr=output, env=variables)
@@ -74,8 +77,12 @@ class DataNode:
 
     def wait_for_log(self, words: str, times: int = 1) -> None:
         """Waits until the log has these words that often. Raises RuntimeError."""
+        self.wait_for(repr(words), lambda: self.log.read_text().count(words) >= times)
+
+    def wait_for(self, what: str, holds: Callable[[], object], pause_s: float = POLL_S) -> None:
+        """Polls a condition. Raises RuntimeError if the DataNode ends or takes too long."""
         end = monotonic() + PATIENCE_S
-        while (text := self.log.read_text()).count(words) < times:
+        while not holds():
             if self._process.poll() is not None or monotonic() > end:
-                raise RuntimeError(f"the DataNode did not log {words!r}: {text[-1000:]}")
-            sleep(POLL_S)
+                raise RuntimeError(f"waited in vain for {what}: {self.log.read_text()[-2000:]}")
+            sleep(pause_s)

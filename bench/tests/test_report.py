@@ -17,7 +17,7 @@ from bench import journal, outages, run, slopes
 from bench.experiments import (
     age,
     copies,
-    datanode_start,
+    dense,
     durable_close,
     features,
     first_file,
@@ -197,7 +197,7 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
         pages.README: ["headline", "sweep"],
         pages.JOBS: [age.JOBS_PART],
         pages.SCALE: [
-            *(one.PART for one in (age, datanode_start, large_blocks, large_pair, serial_reads)),
+            *(one.PART for one in (age, dense, large_blocks, large_pair, serial_reads)),
             *(usage.PART, warehouse.PART, slopes.PART),
         ],
     }
