@@ -6,9 +6,9 @@ leaves everything else to `receiver`, which defines the behaviour.
 
 A pipeline's run publishes the replica's lengths before each acknowledgement, so readers see all
 acknowledged bytes. Used space and new bandwidth limits may lag by one run, which lasts at most 250
-ms. Once a writer has sent 8 MiB of a run without a pause or a flush, the node waits up to 2 ms for
-512 KiB, and then writes, forwards and acknowledges them together. Daemons with injected faults make
-no such runs.
+ms, or 4 s among many transfers. Once a writer has sent 8 MiB of a run without a pause or a flush,
+the node waits up to 2 ms for 512 KiB, and then writes, forwards and acknowledges them together.
+Daemons with injected faults make no such runs.
 
 A run syncs the files for packets that need it, once Python has made their names durable at the
 replica's first sync. It returns an error of the disk, so that no failed sync is repeated (R6).
@@ -27,8 +27,10 @@ from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas
 from hdfsd.datanode.writes.pipeline import WrittenPacket
 
 RUN_MS_MAX = 250
-"""The longest run. New settings apply after it, its bytes count as used space by then, and the wait
-for a silent next node is counted from its end."""
+"""The longest run. New settings apply after it, and its bytes count as used space by then."""
+CROWDED_RUN_FACTOR = 16
+"""Runs last this much longer among many transfers. Most writers then flush only now and then, and a
+run for each flush would cost more than the flush."""
 RUNS_PER_TIMEOUT = 10
 """The least number of runs within a timeout, which a run extends by at most its own length."""
 
@@ -104,9 +106,13 @@ class Outcome(NamedTuple):
 FirstRun = tuple["native.extension.Relay", Outcome]
 
 
-def new_run(opened: OpenReplica, unanswered_since_s: float | None = None) -> native.extension.Relay:
+def new_run(
+    opened: OpenReplica,
+    unanswered_since_s: float | None = None,
+    waiting_since_s: float | None = None,
+) -> native.extension.Relay:
     lengths = opened.replica.on_disk, opened.replica.acked, opened.last_crc
-    return native.extension.Relay(lengths, None, unanswered_since_s)
+    return native.extension.Relay(lengths, waiting_since_s, unanswered_since_s)
 
 
 def relay(
@@ -152,7 +158,7 @@ def make_run(
 ) -> Outcome:
     """Makes one run, and updates the files and the streams. `waiting` is None for the first run
     of a block. The caller must end the write after a `disk_error`."""
-    run_ms = RUN_MS_MAX
+    run_ms = RUN_MS_MAX * (CROWDED_RUN_FACTOR if upstream.is_crowded else 1)
     for stream in (upstream, mirror):
         if stream and 0 < stream.receive_ms < run_ms * RUNS_PER_TIMEOUT:
             run_ms = stream.receive_ms // RUNS_PER_TIMEOUT

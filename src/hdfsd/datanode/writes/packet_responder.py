@@ -69,6 +69,8 @@ class PacketResponder:
         acknowledge packets, or None if it is not waiting. Any thread may call this."""
         if self.mirror is None:
             return None
+        if (run := self._run) is not None:
+            return run.waiting_since_s()
         return self._owed_since_s if self._hop.waiting else self._sending_since_s
 
     def blocked_since_s(self) -> float | None:
@@ -102,7 +104,7 @@ class PacketResponder:
         extension could not send, and handles the acknowledgements that it has left. Raises the
         errors of `receive_acks`."""
         was_owed = bool(self._hop.waiting)
-        run = self._run = new_run(self._opened, self._unanswered_since_s)
+        run = self._run = new_run(self._opened, self._unanswered_since_s, self.waiting_since_s())
         try:
             outcome = relay(
                 self._replicas,
@@ -114,12 +116,14 @@ class PacketResponder:
                 run=run,
             )
         finally:
+            self._owed_since_s = run.waiting_since_s() or 0.0
             self._unanswered_since_s, self._run = run.unanswered_since_s(), None
         if outcome.errno:
             return outcome
         self._send_rest(outcome)
-        if outcome.has_acknowledged or not was_owed:
-            self._owed_since_s = time.monotonic()
+        has_advanced = outcome.has_acknowledged or not was_owed
+        if has_advanced and (outcome.unsent_packets or outcome.unsent_acks):
+            self._owed_since_s = time.monotonic()  # Sending them may have taken long.
             self._note_answer()
         self._handle_left_acks()
         return outcome

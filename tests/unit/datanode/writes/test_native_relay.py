@@ -238,6 +238,7 @@ def test_resting_writers_that_flush_together_are_served_by_the_extension(
 ) -> None:
     """There are far more writers than places in the turnstile."""
     node, write, calls = lab.start(timeout_ms=600_000), PacketWriter.write, []
+    monkeypatch.setattr(native_relay, "CROWDED_RUN_FACTOR", 2)
     writers = [lab.Writing([node], lab.block(100 + number)) for number in range(60)]
     for seqno in range(3):
         for writing in writers:
