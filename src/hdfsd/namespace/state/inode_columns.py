@@ -97,7 +97,8 @@ def block_counts(ns: Namespace, rows: Integers) -> Integers:
     """Returns the number of blocks in each row. A directory has none: its entries in the block
     columns hold its totals, which may have any value while changes are pending."""
     ids = np.asarray(ns.blocks.ids)[rows]
-    ids[np.asarray(ns.kinds)[rows] == DIRECTORY] = NO_BLOCK
+    if DIRECTORY in (kinds := np.asarray(ns.kinds)[rows]).tobytes():
+        ids[kinds == DIRECTORY] = NO_BLOCK
     return np.where(ids == MANY_BLOCKS, np.asarray(ns.blocks.lengths)[rows], ids != NO_BLOCK)
 
 

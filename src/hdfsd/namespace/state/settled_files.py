@@ -99,8 +99,8 @@ def compare(
         return Comparison(is_settled, is_settled, replications)
     places, owners = _places(ns, rows)
     counts = pair_counts(ns.snapshots.versions, places)
-    if counts.sum() < versions_from:
-        is_settled[owners[counts > 0]] = False
+    if not len(changed := counts.nonzero()[0]) or counts.sum() < versions_from:
+        is_settled[owners[changed]] = False
         return Comparison(is_settled, is_settled, replications)
     is_settled &= np.maximum(blocks, 1) * (np.bincount(owners, counts) + 1) <= blocks_max
     is_uniform = is_settled.copy()
@@ -145,6 +145,8 @@ def stored_bytes(ns: Namespace, states: Integers, ec_policy_id: int = 0) -> Inte
     array holds Python's integers if the space of all these files might not fit into int64."""
     blocks = ns.blocks
     ids, lengths = np.asarray(blocks.ids)[states], np.asarray(blocks.lengths)[states]
+    if len(ids) and ids.item(ids.argmin()) > max(NO_BLOCK, MANY_BLOCKS):  # Each has one block.
+        return _with_parity(ns, _widened(lengths), ec_policy_id)
     found = _with_parity(ns, _widened(lengths * (ids != NO_BLOCK)), ec_policy_id)
     if len(pooled := (ids == MANY_BLOCKS).nonzero()[0]):
         positions = ranges(np.asarray(blocks.stamps)[states[pooled]], counts := lengths[pooled])
@@ -159,7 +161,9 @@ def _magnitude(values: Integers) -> float:
 
 
 def _widened(lengths: Integers) -> Integers:
-    return lengths if _magnitude(lengths) * _COPIES_MAX < _SAFE_SUM else lengths.astype(object)
+    unsigned = lengths.view(np.uint64)  # A negative length of a damaged image counts as huge.
+    most = len(lengths) and len(lengths) * unsigned.item(unsigned.argmax())
+    return lengths if most * _COPIES_MAX < _SAFE_SUM else lengths.astype(object)
 
 
 def _with_parity(ns: Namespace, lengths: Integers, ec_policy_id: int) -> Integers:
@@ -181,22 +185,25 @@ def groups(
     formula is applied once to each group."""
     if not len(states):
         return
-    table = np.array((np.asarray(ns.layout_of)[states], keys, replications))
-    starts = firsts = np.zeros(1, np.int64)
-    if table[:, 1:].tobytes() != table[:, :-1].tobytes():  # Most batches are a single group.
-        order = np.lexsort(table)
-        starts = np.append(0, np.flatnonzero(np.diff(table.take(order, axis=1)).any(axis=0)) + 1)
-        states, firsts = states[order], order[starts]
-    indexes, _, older = table.take(firsts, axis=1).tolist()
-    layouts, bounds = [ns.layouts[index] for index in indexes], [*starts.tolist(), len(states)]
-    stored = {
-        policy: np.add.reduceat(stored_bytes(ns, states, policy), starts).tolist()
-        for policy in {0, *(layout.ec_policy_id for layout in layouts)}
-    }
-    for at, (first, layout) in enumerate(zip(firsts.tolist(), layouts, strict=True)):
-        policy, replication = layout.ec_policy_id, max(layout.replication, older[at])
+    layouts, starts, firsts = np.asarray(ns.layout_of)[states], [0], [0]
+    if not all(map(_is_constant, columns := (layouts, keys, replications))):
+        order = np.lexsort(table := np.array(columns))
+        starts += (np.flatnonzero(np.diff(table.take(order, axis=1)).any(axis=0)) + 1).tolist()
+        states, firsts = states[order], order[starts].tolist()
+    bounds, stored = [*starts, len(states)], {}
+    for at, first in enumerate(firsts):
+        layout = ns.layouts[layouts.item(first)]
+        for policy in (0, layout.ec_policy_id):
+            if policy not in stored:
+                stored[policy] = np.add.reduceat(stored_bytes(ns, states, policy), starts).tolist()
+        policy, replication = layout.ec_policy_id, max(layout.replication, replications.item(first))
         size, space = size_and_space(stored[policy][at], replication, policy != 0)
         yield first, layout, bounds[at + 1] - bounds[at], stored[0][at], size, space
+
+
+def _is_constant(values: Integers) -> bool:
+    data = values.tobytes()
+    return data.startswith(data[values.itemsize :])
 
 
 def sum_up_wide_levels(ns: Namespace, directories: Sequence[int]) -> list[int]:
