@@ -12,36 +12,33 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import HadoopIllegalArgument
-from hdfsd.namespace import mutate
 from hdfsd.namespace.mutate import names
 from tests.conftest import ROOT
-from tests.support.branch_tracing import BranchTracer
+from tests.support import twin_seeds
+from tests.support.branch_tracing import BranchTracer, has_conditions
 from tests.support.fakes.served_namenode import ServedNameNode
-from tests.support.restated_rules import all_marks, area_of, marked_code, one_sided
-from tests.support.twin_seeds import compare_unusual_calls
+from tests.support.restated_rules import SOURCES, all_marks, area_of, marked_code, one_sided
+from tests.support.twin_edits import compare_edits
+from tests.support.twin_seeds import compare_calls, compare_unusual_calls, compare_unusual_reads
 
 pytestmark = [pytest.mark.sim, pytest.mark.usefixtures("extension")]
 
-SEEDS_MAX = 80
-RULES = (str(Path(mutate.__file__).parent),)
-
-ONE_SIDED = {
-    # `resolve` has refused the other cases.
-    "if at.directory == NO_ROW and at.row != ROOT:",
-    "if at.directory != NO_ROW and ns.kinds[at.directory] != DIRECTORY:",
-    "if ns.kinds[at.row] != FILE:",
-    # The handler has committed the block, or has refused it.
-    "if not _same(last, blocks[-1]):",
-    # Only an image or an edit of Hadoop has such a policy.
-    "if not policy.has_groups:",
-    # The other way needs time to pass, which stands still in the comparison.
-    "return plan._replace(failure=plan.failure or exists, again=False)",
-    "or blocks.has_minimum_replicas(file.blocks[behind].block_id)",
-    # The comparison has a KMS, and a key in stock for each call.
-    "key = None if new.take_key is None else new.take_key(zone.keyName)",
-    "if key is None:",
-}
-"""The conditions that the comparison can't take both ways. A changed line is no longer listed."""
+SEEDS_MAX = 50
+RULES = tuple(
+    str(SOURCES / place)
+    for place in (
+        *(
+            "namespace/mutate",
+            "namespace/checks",
+            "namespace/query/status.py",
+            "namespace/apply.py",
+        ),
+        *("namespace/edit_paths.py", "namenode/services", "blocks/manager_parts/locations.py"),
+    )
+)
+"""In these places, each function with a condition needs a mark if the extension bypasses it."""
+ONE_SIDED = set(Path(__file__).with_name("one_sided_conditions.txt").read_text().splitlines())
+COMPARISONS = (compare_unusual_calls, compare_unusual_reads, compare_edits, compare_calls)
 
 
 class Comparison:
@@ -54,7 +51,7 @@ class Comparison:
         """The functions that the extension has called, for each call that it has answered."""
         self._bypassed: set[CodeType] = set()
         """The functions that only the other NameNode has run for such a call."""
-        exchange = ServedNameNode.exchange
+        exchange, replay_into = ServedNameNode.exchange, twin_seeds.replay_into
 
         async def traced(node: ServedNameNode, transport: Any, frames: Sequence[bytes]) -> Any:
             if frames[1:]:
@@ -65,7 +62,13 @@ class Comparison:
             self._note(node, frames[0], called, node.answered_natively.total() > before)
             return replies
 
+        def traced_replay(node: ServedNameNode, frame: bytes, *, extension: bool) -> None:
+            with self._tracer.tracing(jumps=not extension) as called:
+                left_to_python = replay_into(node, frame, extension=extension)
+            self._note(node, frame, called, not left_to_python)
+
         patch.setattr(ServedNameNode, "exchange", traced)
+        patch.setattr(twin_seeds, "replay_into", traced_replay)
 
     def _note(
         self, node: ServedNameNode, frame: bytes, called: set[CodeType], is_native: bool
@@ -78,14 +81,16 @@ class Comparison:
     def run(self, seeds_max: int) -> list[str]:
         """Runs seeds until nothing is left to report. Returns what is left after the last one."""
         for seed in range(seeds_max):
-            compare_unusual_calls(seed)
+            for compare in COMPARISONS:
+                self._native.clear()
+                compare(seed)
             if not (findings := list(self._findings())):
                 break
         return findings
 
     def _findings(self) -> Iterator[str]:
         for code in self._bypassed - self._twins.keys():
-            if "<" not in code.co_name:
+            if code.co_filename.startswith(RULES) and has_conditions(code):
                 yield f"the extension bypasses {code.co_qualname}: mark it with `restated_in`"
         yield from one_sided(self._tracer, self._twins, ONE_SIDED)
 

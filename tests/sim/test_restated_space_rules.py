@@ -36,12 +36,10 @@ IN_BATCHES = replace(
 )
 
 ONE_SIDED = {
-    # Only a damaged namespace or an exception takes the other way.
+    # Only a damaged namespace takes the other way.
     "if len(finished) < len(directories):",
     "if last_open and lengths:",
     "assert before is not None",
-    "with usage.recounting(ns, [before]):",
-    "with usage.recounting(ns, {row, ns.newest_row(ns.ids[row])} - {NO_ROW}):",
     # The other way needs a tree that changes while it is counted. No twin sees such a change.
     "if copy == row and ns.is_deleted(row):  # The version has passed to an older snapshot.",
     "if ns.detached or not ns.snapshots.is_clean:",

@@ -15,14 +15,17 @@ from itertools import pairwise
 from types import CodeType, FrameType
 from typing import Any
 
+_HANDLERS = ("CHECK_EXC_MATCH", "WITH_EXCEPT_START")
+"""The jumps after these instructions belong to `except` and `with`, and not to a condition."""
+
 
 class BranchTracer:
-    def __init__(self, watched: Iterable[CodeType], places: tuple[str, ...]) -> None:
-        """Follows the jumps of the `watched` functions, and notes all calls in `places`, which are
-        files or directories."""
+    def __init__(self, watched: Iterable[CodeType], places: tuple[str, ...] = ()) -> None:
+        """Follows the jumps of the `watched` functions, and notes all calls in their files and
+        in `places`, which are further files or directories."""
         self._steps: dict[CodeType, set[tuple[int, int]]] = {code: set() for code in watched}
         """The offsets of the instructions that have followed each other."""
-        self._places = places
+        self._places = (*places, *{code.co_filename for code in self._steps})
         self._finished: set[CodeType] = set()
         """The functions whose conditions have all gone both ways. Tracing them would cost time."""
 
@@ -77,11 +80,15 @@ class BranchTracer:
         return sorted({place.lineno for place, is_done in is_two_sided.items() if not is_done})
 
 
+def has_conditions(code: CodeType) -> bool:
+    return any(_conditions(code))
+
+
 def _conditions(code: CodeType) -> Iterator[tuple[Any, list[int]]]:
     """Yields the place of each condition in the source, and the offsets of its jump. A long jump
     begins with EXTENDED_ARG."""
     instructions = [one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG"]
     prefixes = {one.offset for one in dis.get_instructions(code) if one.opname == "EXTENDED_ARG"}
     for test, jump in pairwise(instructions):
-        if "JUMP" in jump.opname and "_IF_" in jump.opname and test.opname != "CHECK_EXC_MATCH":
+        if "JUMP" in jump.opname and "_IF_" in jump.opname and test.opname not in _HANDLERS:
             yield test.positions, [jump.offset, *({jump.offset - 2} & prefixes)]

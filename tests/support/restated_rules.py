@@ -60,10 +60,12 @@ def one_sided(
     tracer: BranchTracer, twins: Mapping[CodeType, str], exempt: Collection[str]
 ) -> Iterator[str]:
     """Yields a message for each condition that has not gone both ways. `exempt` has the stripped
-    source lines of conditions that can't, so a line loses its exemption when it is changed."""
+    source lines of conditions that can't, so a line loses its exemption when it is changed. A
+    common line is limited to one function, as in "status_by_id: if row < 0:"."""
     for code, twin in twins.items():
         for line in tracer.one_sided(code):
-            if (text := linecache.getline(code.co_filename, line).strip()) not in exempt:
+            text = linecache.getline(code.co_filename, line).strip()
+            if text not in exempt and f"{code.co_name}: {text}" not in exempt:
                 yield (
                     f"{Path(code.co_filename).name}:{line}: the random comparison does not take"
                     f" both ways of `{text}` in {code.co_qualname}. Its twin is {twin}: add the"
@@ -78,7 +80,7 @@ def unreached(
     conditions has gone both ways. Returns a message for each that is left after the last seed."""
     twins = marked_code(area)
     assert twins, f"no function has a twin in {area}"
-    tracer = BranchTracer(twins, tuple({code.co_filename for code in twins}))
+    tracer = BranchTracer(twins)
     uncalled = {code for code in twins if "<" not in code.co_name}
     for seed in range(seeds_max):
         with tracer.tracing(jumps=True) as called:

@@ -34,9 +34,8 @@ from tests.support.random_features import FeatureWalk
 from tests.support.random_snapshots import Walk
 from tests.support.sizes import default_sizes, draw_default_sizes
 from tests.support.twin_seeds import KEYS, comparable
+from tests.support.unusual_calls import READER, STALE_MS
 
-READER = "10.1.2.3"
-STALE_MS = 30_000
 ROUNDS = 30
 STEPS_PER_ROUND = 15
 CALLS_PER_RUN = 4

@@ -40,7 +40,7 @@ from tests.support.random_calls import (
     StripedCalls,
 )
 from tests.support.sizes import sizes_of
-from tests.support.unusual_calls import LIMITS, UnusualCalls
+from tests.support.unusual_calls import LIMITS, READ_SETTINGS, UnusualCalls, UnusualReads
 from tests.support.usage_from_scratch import check_usage
 
 RUNS = 250
@@ -107,7 +107,10 @@ async def _call_in_turn(calls: RandomCalls, twins: Sequence[ServedNameNode]) -> 
         if not frames or random.random() > 0.05:  # Otherwise the calls are repeated.
             method = calls.method()
             ids = range(first_id, first_id + random.randint(1, CALLS_PER_RUN_MAX))
-            frames = [frame_of(method, parameter_of(calls, method), call_id) for call_id in ids]
+            frames = [
+                frame_of(method, parameter_of(calls, method), call_id, state_id=0)
+                for call_id in ids
+            ]
         user, event, replies = random.choice(USERS), calls.event(), []
         for twin in twins:
             twin.clock.ms += 1
@@ -263,6 +266,10 @@ def compare_coded_jobs(
 
 def compare_unusual_calls(seed: int) -> None:
     _compare_in_zones(seed, (None, None), UnusualCalls, LIMITS[seed % len(LIMITS)])
+
+
+def compare_unusual_reads(seed: int) -> None:
+    _compare_in_zones(seed, (None, None), UnusualReads, READ_SETTINGS[seed % len(READ_SETTINGS)])
 
 
 def _compare_in_zones(

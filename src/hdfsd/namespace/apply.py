@@ -17,6 +17,7 @@ from dataclasses import replace
 from typing import Any
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
+from hdfsd.base.twins import restated_in
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namespace import snapshot_losses, unfinished_blocks
@@ -89,6 +90,7 @@ def _id(ns: Namespace, row: int) -> InodeId:
     return InodeId(ns.ids[row])
 
 
+@restated_in("editor::add_inode")
 def _inode_id(ns: Namespace, wanted: int) -> int:
     """Returns the id for a new inode. Old logs have 0 instead of an id, and their inodes get the
     next free one."""
@@ -98,6 +100,7 @@ def _inode_id(ns: Namespace, wanted: int) -> int:
 # ---- names
 
 
+@restated_in("editor::add_file")
 def _add(ns: Namespace, op: ops.AddOp, now_ms: int) -> Sequence[Effect]:
     directory, name = place_of(ns, op, op.path)
     if op.erasure_coding_policy_id:
@@ -154,6 +157,7 @@ def _reopen_by_add(ns: Namespace, op: ops.AddOp, row: int, now_ms: int) -> Seque
     return _update_blocks(ns, op, row, op.blocks, closing=False)
 
 
+@restated_in("editor::add_directories")
 def _mkdir(ns: Namespace, op: ops.MkdirOp, now_ms: int) -> Sequence[Effect]:
     directory, name = place_of(ns, op, op.path)
     if ns.children.find(directory, name) >= 0:
@@ -200,6 +204,7 @@ def _symlink(ns: Namespace, op: ops.SymlinkOp, now_ms: int) -> Sequence[Effect]:
     return _NOTHING
 
 
+@restated_in("editor::delete")
 def _remove(ns: Namespace, op: EditOp, row: int, path: str, mtime_ms: int) -> Sequence[Effect]:
     """Removes the inode and everything below it."""
     directory, freed = ns.parents[row], Freed()
@@ -216,15 +221,18 @@ def _remove(ns: Namespace, op: EditOp, row: int, path: str, mtime_ms: int) -> Se
     return freed.effects(ns)
 
 
+@restated_in("editor::take_out")
 def _removed(block_ids: Sequence[int]) -> Sequence[Effect]:
     return (BlocksRemoved(tuple(BlockId(b) for b in block_ids)),) if block_ids else _NOTHING
 
 
+@restated_in("editor::touch")
 def _touch_directory(ns: Namespace, directory: int, mtime_ms: int) -> None:
     if ns.mtimes[directory] < mtime_ms:
         ns.mtimes[directory] = mtime_ms
 
 
+@restated_in("editor::delete")
 def _delete(ns: Namespace, op: ops.DeleteOp, now_ms: int) -> Sequence[Effect]:
     path = plain(ns, op.path)
     row = ns.lookup(path)
@@ -235,6 +243,7 @@ def _delete(ns: Namespace, op: ops.DeleteOp, now_ms: int) -> Sequence[Effect]:
     return _remove(ns, op, row, path, op.timestamp)
 
 
+@restated_in("editor::rename")
 def _move(
     ns: Namespace, op: EditOp, src: str, dst: str, timestamp: int, overwrite: bool
 ) -> Sequence[Effect]:
@@ -271,6 +280,7 @@ def _move(
     return effects
 
 
+@restated_in("editor::rename")
 def _rename_old(ns: Namespace, op: ops.RenameOldOp, now_ms: int) -> Sequence[Effect]:
     src, dst = plain(ns, op.src), plain(ns, op.dst)
     if src == dst:
@@ -299,6 +309,7 @@ def _added(ns: Namespace, row: int, blocks: tuple[Block, ...], is_last_open: boo
     return BlocksAdded(_id(ns, row), replication, blocks, is_last_open, striping)
 
 
+@restated_in("editor::grow_file")
 def _update_blocks(
     ns: Namespace, op: EditOp, row: int, new: tuple[Block, ...], *, closing: bool
 ) -> Sequence[Effect]:
@@ -349,6 +360,7 @@ def _shorten_snapshots(ns: Namespace, op: EditOp, row: int, length: int) -> Sequ
     return (SnapshotsChanged(op.NAME, ns.path_of_row(row)),)
 
 
+@restated_in("replay::grow")
 def _close(ns: Namespace, op: ops.CloseOp, now_ms: int) -> Sequence[Effect]:
     row = file_at(ns, op, op.path)
     effects = _update_blocks(ns, op, row, op.blocks, closing=True)
@@ -362,6 +374,7 @@ def _update(ns: Namespace, op: ops.UpdateBlocksOp, now_ms: int) -> Sequence[Effe
     return _update_blocks(ns, op, file_at(ns, op, op.path), op.blocks, closing=False)
 
 
+@restated_in("replay::grow")
 def _add_block(ns: Namespace, op: ops.AddBlockOp, now_ms: int) -> Sequence[Effect]:
     row = file_at(ns, op, op.path)
     if not 1 <= len(op.blocks) <= 2:
@@ -682,6 +695,7 @@ def _gen_stamp_v2(ns: Namespace, op: ops.SetGenstampV2Op, now_ms: int) -> Sequen
     return _NOTHING
 
 
+@restated_in("replay::apply")
 def _allocate_block_id(ns: Namespace, op: ops.AllocateBlockIdOp, now_ms: int) -> Sequence[Effect]:
     if op.block_id < 0:
         ns.last_striped_block_id = BlockId(op.block_id)

@@ -13,6 +13,7 @@ import re
 
 from hdfsd.base import paths
 from hdfsd.base.errors import InvariantBroken
+from hdfsd.base.twins import restated_in
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namespace.state.former_paths import last_path
 from hdfsd.namespace.state.inode import DIRECTORY, FILE
@@ -21,6 +22,7 @@ from hdfsd.namespace.state.tree import Namespace
 _BY_ID = re.compile(rf"{re.escape(paths.RESERVED_INODES)}/\+?0*(\d{{1,19}})(/.*|)", re.DOTALL)
 
 
+@restated_in("tree::plain")
 def plain(ns: Namespace, path: str) -> str:
     """Returns a logged path without extra slashes and reserved prefixes. A path with an unknown
     inode id keeps its prefix, so it leads nowhere."""
@@ -42,6 +44,7 @@ def mismatch(op: EditOp, why: str) -> InvariantBroken:
     return InvariantBroken(f"P4: {op.NAME} does not fit the namespace: {why}: {op}")
 
 
+@restated_in("tree::file_at")
 def row_at(ns: Namespace, op: EditOp, path: str) -> int:
     row = ns.lookup(plain(ns, path))
     if row < 0:
@@ -49,6 +52,7 @@ def row_at(ns: Namespace, op: EditOp, path: str) -> int:
     return row
 
 
+@restated_in("tree::file_at")
 def file_at(ns: Namespace, op: EditOp, path: str) -> int:
     row = row_at(ns, op, path)
     if ns.kinds[row] != FILE:
@@ -63,6 +67,7 @@ def directory_at(ns: Namespace, op: EditOp, path: str) -> int:
     return row
 
 
+@restated_in("tree::place")
 def place_of(ns: Namespace, op: EditOp, path: str) -> tuple[int, bytes]:
     """Returns the parent's row and the last name of a path that may not exist yet."""
     parent, _, name = plain(ns, path).rpartition("/")

@@ -169,7 +169,7 @@ class ServedNameNode(HandlerRig):
 
     def _remembered(self, call_id: int) -> object:
         known = self.state.retry.find(CLIENT, call_id, self.clock.now_ms())
-        if self.state.is_active and known is not None and isinstance(known.answer, Created):
+        if self.state.log is not None and known is not None and isinstance(known.answer, Created):
             return known._replace(answer=packed(known.answer.answer()))
         if known is not None and isinstance(known.answer, bytes):
             # The extension writes the fields of a reply in another order.

@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from functools import lru_cache, partial
 
 from hdfsd.base.ids import Block, BlockId
+from hdfsd.base.twins import restated_in
 from hdfsd.blocks import located
 from hdfsd.blocks.blockmap import BlockMap, CorruptMark
 from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
@@ -32,6 +33,7 @@ _SPEED_RANKS = {
 """The storage types, fastest first. The extension keeps a distance and a rank in one byte."""
 
 
+@restated_in("ranking::sound_storage")
 def _is_offered(storage: Storage) -> bool:
     """Returns whether readers are sent to the storage."""
     return not (storage.failed or storage.node.in_maintenance)
@@ -64,6 +66,7 @@ class BlockLocations:
         self._datanodes = datanodes
         self._located = located.LocatedBlocks(pool, settings.sizes)
 
+    @restated_in("locations::locate")
     def located_block(
         self,
         block_id: BlockId,
@@ -95,6 +98,7 @@ class BlockLocations:
         storages, corrupt = self._offered_replicas(row, reader)
         return [(0, storage) for storage in storages], corrupt
 
+    @restated_in("locations::add_replicas")
     def _offered_replicas(self, row: int, reader: str | None) -> tuple[list[Storage], bool]:
         construction = self._blocks.open.get(row)
         corrupt = False
@@ -117,6 +121,7 @@ class BlockLocations:
         would serve it, and its checksums would be right."""
         return mark.gen_stamp > self._blocks.gen_stamp(row) and self._is_discarded(mark.gen_stamp)
 
+    @restated_in("locations::add_units")
     def _offered_units(self, row: int, reader: str | None) -> tuple[list[Placed], bool]:
         """Locates the units of a group. Readers use the first location of each index."""
         good, damaged = readable_units(self._blocks, row)
@@ -126,6 +131,7 @@ class BlockLocations:
             units = self._without_suspects(row, units)
         return units, bool(damaged)
 
+    @restated_in("locations::add_units")
     def _without_suspects(self, row: int, units: list[Placed]) -> list[Placed]:
         """Leaves out the units on suspects if a reader can decode them and has a unit to spare.
         A reader tries every data unit that is listed, wherever in the list it stands."""
@@ -136,6 +142,7 @@ class BlockLocations:
         usable = {index for index, storage in heard if storage.node.connected}
         return heard if len(usable) > needed and self._blocks.is_complete(row) else units
 
+    @restated_in("located::sort_holders")
     def _sort_for_reader(self, storages: list[Storage], reader: str | None) -> None:
         """Sorts like NetworkTopology.sortByDistance: the reader's node, its rack, then the rest,
         and at random among equals, unless their storage types or loads are to decide."""
@@ -144,12 +151,14 @@ class BlockLocations:
             storages.sort(key=lambda storage: storage.node.xceivers)
         storages.sort(key=lambda storage: self._rank(storage, reader))
 
+    @restated_in("ranking::sound_storage")
     def _rank(self, storage: Storage, reader: str | None) -> int:
         rank = self.distance(storage.node, reader) * len(_SPEED_RANKS)
         if self._settings.read_considers_storage_type:
             rank += _SPEED_RANKS[storage.storage_type]
         return rank
 
+    @restated_in("ranking::sound_storage")
     def distance(self, node: DataNode, reader: str | None) -> int:
         is_avoided = (
             (not node.in_service and node.admin_state == hdfs.DatanodeInfoProto.DECOMMISSIONED)
@@ -197,6 +206,7 @@ class BlockLocations:
         )
         return nodes.storages, nodes.racks.of_host(reader), _rack_distance, stale_ms
 
+    @restated_in("ranking::storage")
     def prepared_location(self, index: int, reader: str) -> tuple[int, bytes, int, str] | None:
         """Returns the rank, node, type and id of a storage for the extension. Returns None if the
         storage is not offered, or if loads decide the order, which the extension can't do."""

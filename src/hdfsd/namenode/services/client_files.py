@@ -16,6 +16,7 @@ from typing import TypeVar, cast
 
 from hdfsd.base.errors import IOFault, NotReplicatedYet, RetriableError, UnregisteredNode
 from hdfsd.base.ids import Block, InodeId
+from hdfsd.base.twins import restated_in
 from hdfsd.blocks.manager_parts.second_replica import DataNodeAwaited
 from hdfsd.editlog import ops
 from hdfsd.editlog.limits import check_block_length
@@ -87,6 +88,7 @@ class ClientFiles:
             except KeyNeeded as needed:
                 key_name = needed.name
 
+    @restated_in("creation::create")
     def _try_create(
         self, request: client_namenode.CreateRequestProto, call: Call
     ) -> client_namenode.CreateResponseProto:
@@ -173,6 +175,7 @@ class ClientFiles:
         self._context.change(call, mutate.concat, request.trg, list(request.srcs))
         return client_namenode.ConcatResponseProto()
 
+    @restated_in("writes::handle")
     def _carry_out(self, make_plan: Callable[[], mutate.EditPlan]) -> mutate.EditPlan:
         """Commits the edits of a plan, starts its block recovery, and raises its failure. If the
         plan only releases an expired lease, this continues with a new plan."""
@@ -204,6 +207,7 @@ class ClientFiles:
 
     # --- blocks ---
 
+    @restated_in("writes::add_block")
     def add_block(
         self, request: client_namenode.AddBlockRequestProto, call: Call
     ) -> client_namenode.AddBlockResponseProto | Awaitable[client_namenode.AddBlockResponseProto]:
@@ -241,6 +245,7 @@ class ClientFiles:
                 if loop.time() >= end_s:
                     raise
 
+    @restated_in("writes::add_block")
     def _try_add_block(
         self, request: client_namenode.AddBlockRequestProto, call: Call
     ) -> client_namenode.AddBlockResponseProto:
@@ -369,6 +374,7 @@ class ClientFiles:
                 raise RetriableError(str(error)) from error
             return client_namenode.CompleteResponseProto(result=False)
 
+    @restated_in("writes::complete")
     def _try_complete(
         self, request: client_namenode.CompleteRequestProto, call: Call
     ) -> client_namenode.CompleteResponseProto:
@@ -473,10 +479,12 @@ class ClientFiles:
 
     # --- block tokens ---
 
+    @restated_in("writes::leased")
     def _require_writer(self, file: mutate.OpenFile, call: Call) -> None:
         if (access := self._context.block_access) is not None:
             access.require_writer(self._context.who(call.caller), file.inode_id, file.client_name)
 
+    @restated_in("writes::add_block")
     def _signed(
         self, block: hdfs.LocatedBlockProto, call: Call, mode: AccessMode = AccessMode.WRITE
     ) -> hdfs.LocatedBlockProto:
@@ -486,6 +494,7 @@ class ClientFiles:
 
     # --- checks ---
 
+    @restated_in("writes::complete")
     def _own_block(self, extended: hdfs.ExtendedBlockProto) -> Block:
         """Returns the block in a request. Raises UnregisteredNode for a block of another pool, as
         Hadoop does."""
@@ -508,12 +517,14 @@ class ClientFiles:
         return inode_id
 
 
+@restated_in("writes::leased")
 def _file_id(field: int) -> InodeId | None:
     """Returns the file id of a request. Clients before HDFS-4340 send 0, and then only the path
     identifies the file."""
     return InodeId(field) if field else None
 
 
+@restated_in("writes::leased")
 def _writer(request: client_namenode.AddBlockRequestProto, call: Call) -> str | None:
     """Returns the address of the client, near which the first replica is placed, or None if the
     client has asked to ignore its location."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from hdfsd.base.twins import restated_in
 from hdfsd.editlog.ops import AclEntry, XAttr
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
@@ -30,6 +31,7 @@ class ClientNames:
     def __init__(self, context: HandlerContext) -> None:
         self._context = context
 
+    @restated_in("creation::mkdirs")
     def mkdirs(
         self, request: client_namenode.MkdirsRequestProto, call: Call
     ) -> client_namenode.MkdirsResponseProto:
@@ -45,6 +47,7 @@ class ClientNames:
         context.commit(ops)
         return client_namenode.MkdirsResponseProto(result=True)
 
+    @restated_in("writes::rename")
     def rename(
         self, request: client_namenode.RenameRequestProto, call: Call
     ) -> client_namenode.RenameResponseProto:
@@ -57,6 +60,7 @@ class ClientNames:
         context.commit(ops)
         return client_namenode.RenameResponseProto(result=True)
 
+    @restated_in("writes::rename")
     def rename2(
         self, request: client_namenode.Rename2RequestProto, call: Call
     ) -> client_namenode.Rename2ResponseProto | Work:
@@ -74,6 +78,7 @@ class ClientNames:
         context.commit(ops)
         return client_namenode.Rename2ResponseProto()
 
+    @restated_in("writes::delete")
     def delete(
         self, request: client_namenode.DeleteRequestProto, call: Call
     ) -> client_namenode.DeleteResponseProto | Work:

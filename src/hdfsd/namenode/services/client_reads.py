@@ -8,6 +8,7 @@ from typing import TypeVar
 
 from hdfsd.base.errors import IllegalArgument, ObserverRetryOnActive
 from hdfsd.base.ids import Block
+from hdfsd.base.twins import restated_in
 from hdfsd.config.settings.namenode import ServerDefaults
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
@@ -110,6 +111,7 @@ class ClientReads:
                 yield from self._add_tokens(status.locations, call)
         return answer
 
+    @restated_in("listing::get_listing")
     def get_listing(
         self, request: client_namenode.GetListingRequestProto, call: Call
     ) -> Answer[client_namenode.GetListingResponseProto]:
@@ -129,6 +131,7 @@ class ClientReads:
         return query.listing(namespace, who, request.src, request.startAfter, into=into)
 
     @in_steps
+    @restated_in("listing::get_listing")
     def _get_located_listing(
         self, request: client_namenode.GetListingRequestProto, call: Call
     ) -> Generator[None, None, client_namenode.GetListingResponseProto]:
@@ -137,6 +140,7 @@ class ClientReads:
             response.Clear()
         return response
 
+    @restated_in("listing::get_listing")
     def partial_listing(
         self,
         request: client_namenode.GetListingRequestProto,
@@ -158,6 +162,7 @@ class ClientReads:
             part.Clear()
         return None
 
+    @restated_in("listing::copy")
     def _locate_listed(
         self, listing: query.Listing, path: str, call: Call
     ) -> Generator[None, None, int]:
@@ -188,6 +193,7 @@ class ClientReads:
         return len(listing.statuses)
 
     @in_steps
+    @restated_in("summary::get_content_summary")
     def get_content_summary(
         self, request: client_namenode.GetContentSummaryRequestProto, call: Call
     ) -> Generator[None, None, client_namenode.GetContentSummaryResponseProto]:
@@ -265,6 +271,7 @@ class ClientReads:
 
     # --- blocks ---
 
+    @restated_in("locations::get_block_locations")
     def get_block_locations(
         self, request: client_namenode.GetBlockLocationsRequestProto, call: Call
     ) -> Answer[client_namenode.GetBlockLocationsResponseProto]:
@@ -299,6 +306,7 @@ class ClientReads:
         yield from self._add_tokens(located, call)
         return client_namenode.GetBlockLocationsResponseProto(locations=located)
 
+    @restated_in("listing::copy")
     def _add_tokens(
         self, located: hdfs.LocatedBlocksProto, call: Call
     ) -> Generator[None, None, None]:
@@ -311,6 +319,7 @@ class ClientReads:
                     yield
                 access.allow_reading(blocks[first : first + self._step], call.caller.user)
 
+    @restated_in("locations::look_up")
     def _check_locations(
         self,
         request: client_namenode.GetBlockLocationsRequestProto,
@@ -336,6 +345,7 @@ class ClientReads:
         if found.atime_due and state.is_active and not state.blocks.safe_mode.active:
             context.commit(mutate.touch(state.namespace, context.clock.wall_ms(), found.inode_id))
 
+    @restated_in("locations::look_up")
     def _check_on_observer(
         self, file: query.LocatedFile, located: hdfs.LocatedBlocksProto, path: str
     ) -> None:
@@ -347,6 +357,7 @@ class ClientReads:
         if any(block.corrupt for block in blocks) or not _all_located(file, blocks):
             raise ObserverRetryOnActive(f"Zero blocklocations for {path}")
 
+    @restated_in("listing::copy")
     def _add_locations(
         self, status: hdfs.HdfsFileStatusProto, file: query.LocatedFile, path: str, call: Call
     ) -> Generator[None, None, None]:
@@ -360,6 +371,7 @@ class ClientReads:
         if status.HasField("fileEncryptionInfo"):
             status.locations.fileEncryptionInfo.CopyFrom(status.fileEncryptionInfo)
 
+    @restated_in("listing::copy")
     def _locate(
         self, found: query.LocatedFile, wanted: tuple[int, int], call: Call
     ) -> Generator[None, None, hdfs.LocatedBlocksProto]:
@@ -377,6 +389,7 @@ class ClientReads:
             answer.blocks.extend(part.blocks)
         return answer
 
+    @restated_in("locations::locate")
     def _fill_located(
         self,
         answer: hdfs.LocatedBlocksProto,
@@ -550,10 +563,12 @@ class ClientReads:
         return client_namenode.MsyncResponseProto()
 
 
+@restated_in("locations::locate")
 def _all_blocks(located: hdfs.LocatedBlocksProto) -> list[hdfs.LocatedBlockProto]:
     return [*located.blocks, located.lastBlock] if located.HasField("lastBlock") else []
 
 
+@restated_in("locations::look_up")
 def _all_located(file: query.LocatedFile, blocks: Iterable[hdfs.LocatedBlockProto]) -> bool:
     """Returns whether each block has a location, and each group enough different units."""
     if file.ec_policy is None:
@@ -564,6 +579,7 @@ def _all_located(file: query.LocatedFile, blocks: Iterable[hdfs.LocatedBlockProt
     )
 
 
+@restated_in("locations::locate")
 def _overlapping(blocks: Sequence[Block], offset: int, length: int) -> Iterator[tuple[Block, int]]:
     """Yields the blocks that overlap a range of bytes, each with its offset in the file. Even an
     empty range gets the block that holds `offset`, unless the file ends before it

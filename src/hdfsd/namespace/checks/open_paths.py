@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from hdfsd.base.errors import IOFault
+from hdfsd.base.twins import restated_in
 from hdfsd.editlog.fields import UTF8_BYTES_MAX, legacy_utf8
 from hdfsd.namespace.checks.resolve import Resolved
 from hdfsd.namespace.state import usage
@@ -19,6 +20,7 @@ from hdfsd.namespace.state.tree import Namespace
 _BYTES_PER_CHAR_MAX = 6
 
 
+@restated_in("edits::string")
 def fits_into_edit(path: str) -> bool:
     return (
         len(path) * _BYTES_PER_CHAR_MAX <= UTF8_BYTES_MAX
@@ -26,6 +28,7 @@ def fits_into_edit(path: str) -> bool:
     )
 
 
+@restated_in("edits::string")
 def path_for_edit(ns: Namespace, row: int) -> str:
     """Returns the path of an open file. Raises IOFault if an earlier version or Hadoop has allowed
     a rename that made it too long."""
@@ -39,6 +42,7 @@ def path_for_edit(ns: Namespace, row: int) -> str:
     return path
 
 
+@restated_in("writes::check_move")
 def check_rename(ns: Namespace, source: Resolved, target: Resolved) -> None:
     """Raises IOFault if a rename lengthens the path of an open file beyond the limit."""
     if not ns.open_files or source.row not in ns.children.rows:
@@ -60,6 +64,7 @@ def check_rename(ns: Namespace, source: Resolved, target: Resolved) -> None:
             )
 
 
+@restated_in("writes::check_move")
 def _size_after(ns: Namespace, file: int, sizes: dict[int, int | None]) -> int | None:
     """Returns the length in bytes of a file's path after the rename, or None if the rename does not
     move it. `sizes` holds the same for directories, so that each is visited once."""

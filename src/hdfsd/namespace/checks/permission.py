@@ -15,6 +15,7 @@ from typing import NamedTuple, TypeAlias
 from hdfsd.base import native
 from hdfsd.base.containers.column_values import divided, values_at
 from hdfsd.base.errors import AccessControl
+from hdfsd.base.twins import restated_in
 from hdfsd.editlog.ops import ACL_ACCESS, ACL_GROUP, ACL_USER, AclEntry
 from hdfsd.namespace.state import usage
 from hdfsd.namespace.state.containing_snapshots import row_in
@@ -143,6 +144,7 @@ def deny(ns: Namespace, who: Principal, row: int, bits: int, path: str = "") -> 
     )
 
 
+@restated_in("access::check")
 def check(ns: Namespace, who: Principal, row: int, bits: int, path: str = "") -> None:
     """Raises AccessControl unless the caller has the access `bits` to this inode. `path` is the
     path in the request, which differs from the inode's own if it leads through a snapshot."""
@@ -152,6 +154,7 @@ def check(ns: Namespace, who: Principal, row: int, bits: int, path: str = "") ->
         raise deny(ns, who, row, bits, path)
 
 
+@restated_in("access::check_traverse")
 def check_traverse(ns: Namespace, who: Principal, directory: int) -> None:
     """Requires EXECUTE on the directory and its ancestors. The error names the topmost directory
     that lacks it."""
@@ -171,6 +174,7 @@ def check_traverse(ns: Namespace, who: Principal, directory: int) -> None:
     passed[who, directory] = changes
 
 
+@restated_in("writes::set_permission")
 def check_owner(ns: Namespace, who: Principal, row: int) -> None:
     """Raises AccessControl unless the caller is the owner or a superuser, even if permissions are
     disabled."""
@@ -191,6 +195,7 @@ def check_superuser(who: Principal, operation: str = "") -> None:
         )
 
 
+@restated_in("writes::removable")
 def check_parent(ns: Namespace, who: Principal, row: int, bits: int) -> None:
     """Checks the parent of an existing inode; its sticky bit matters when `bits` has WRITE."""
     if who.is_unrestricted:
@@ -203,6 +208,7 @@ def check_parent(ns: Namespace, who: Principal, row: int, bits: int) -> None:
     check(ns, who, directory, bits)
 
 
+@restated_in("access::check_sticky")
 def _sticky_forbids(ns: Namespace, who: Principal, directory: int, row: int) -> bool:
     owner, _, mode = ns.permissions[ns.perms[directory]]
     if not mode & STICKY or owner == who.user:
@@ -229,6 +235,7 @@ SubtreeCheck: TypeAlias = Generator[None, None, CheckedSubtree]
 """A generator that checks a large tree in steps."""
 
 
+@restated_in("writes::check_contents")
 def check_subtree(
     ns: Namespace,
     who: Principal,
@@ -258,6 +265,7 @@ def check_subtree(
     return None
 
 
+@restated_in("writes::check_contents")
 def check_subtree_in_steps(
     ns: Namespace, who: Principal, top: int, bits: int, *, ignore_empty: bool
 ) -> SubtreeCheck:
@@ -313,6 +321,7 @@ def check_subtree_in_steps(
     return checked
 
 
+@restated_in("writes::check_contents")
 def _is_open_throughout(ns: Namespace, who: Principal, top: int, bits: int) -> bool:
     """Returns whether one step shows that all directories of a tree grant `bits`, and that no
     sticky bit applies. Each combination of permission and ACL is evaluated once."""
@@ -331,6 +340,7 @@ def _is_open_throughout(ns: Namespace, who: Principal, top: int, bits: int) -> b
     return bool(rows)
 
 
+@restated_in("access::unlike_directories")
 def unlike_directories(ns: Namespace, top: int, budget: int) -> list[int]:
     """Returns one directory for each combination of permission and ACL in a tree. The list is
     empty if the tree has `budget` directories or more."""
@@ -381,12 +391,14 @@ def check_snapshot_subtree(
             yield
 
 
+@restated_in("access::check_sticky")
 def _check_sticky(ns: Namespace, who: Principal, row: int) -> None:
     directory = ns.parents[row]
     if _sticky_forbids(ns, who, directory, row):
         raise _deny_sticky(ns, who, directory, row)
 
 
+@restated_in("access::check_sticky")
 def _check_sticky_siblings(ns: Namespace, who: Principal, row: int) -> None:
     """Works like `_check_sticky`, but names the first child that the bit protects, as Hadoop
     does."""

@@ -5,10 +5,12 @@
 from __future__ import annotations
 
 from hdfsd.base.errors import AccessControl
+from hdfsd.base.twins import restated_in
 from hdfsd.namespace.checks.resolve import Resolved
 from hdfsd.namespace.state.tree import Namespace
 
 
+@restated_in("writes::removable")
 def check(ns: Namespace, at: Resolved) -> None:
     """Raises AccessControl when `at` must not be deleted or renamed. Empty directories are not
     protected."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from hdfsd.base.errors import DSQuotaExceeded, NSQuotaExceeded, TypeQuotaExceeded
+from hdfsd.base.twins import restated_in
 from hdfsd.base.units import human_size
 from hdfsd.namespace.state import removal, usage
 from hdfsd.namespace.state.attributes import effective_policy
@@ -24,6 +25,7 @@ def is_unlimited(ns: Namespace) -> bool:
     return root.namespace == QUOTA_DONT_SET and root.space < 0 and not root.is_by_type
 
 
+@restated_in("usage::has_ample_room")
 def verify(ns: Namespace, directory: int, more: Use, common_ancestor: int = NO_ROW) -> None:
     """Raises a quota error when adding `more` under `directory` exceeds a quota, checking the
     nearest directory first. The error has `awaits_removal` set while it is not known yet which
@@ -47,12 +49,14 @@ def verify(ns: Namespace, directory: int, more: Use, common_ancestor: int = NO_R
         row = ns.parents[row]
 
 
+@restated_in("usage::has_ample_room")
 def verify_change(ns: Namespace, row: int, planned: Planned) -> None:
     """Raises a quota error when the charge for a change of a file exceeds a quota."""
     if not is_unlimited(ns):
         verify(ns, ns.parents[row], usage.of_change(ns, row, planned))
 
 
+@restated_in("writes::check_move")
 def verify_move(ns: Namespace, row: int, directory: int, replaced: int) -> None:
     """Raises a quota error when the charge for a rename exceeds a quota. `replaced` is the row at
     the destination, or negative."""
@@ -74,6 +78,7 @@ def verify_move(ns: Namespace, row: int, directory: int, replaced: int) -> None:
         verify(ns, common, usage.add(usage.decided_at(ns, directory, arriving), leaving, -1))
 
 
+@restated_in("writes::check_move")
 def _common_ancestor(ns: Namespace, first: int, second: int) -> int:
     if first == second:
         return first
@@ -88,6 +93,7 @@ def _common_ancestor(ns: Namespace, first: int, second: int) -> int:
     return row
 
 
+@restated_in("usage::has_ample_room")
 def _has_ample_room(ns: Namespace, row: int, quotas: Quotas, more: Use) -> bool:
     """Returns whether `more` fits into a directory's quotas even if all pending growth is there."""
     totals = ns.totals
@@ -99,10 +105,12 @@ def _has_ample_room(ns: Namespace, row: int, quotas: Quotas, more: Use) -> bool:
     )
 
 
+@restated_in("usage::has_ample_room")
 def _violated(quota: int, used: int, more: int) -> bool:
     return quota >= 0 and more > 0 and used > quota - more
 
 
+@restated_in("usage::has_ample_room")
 def _verify_one(
     ns: Namespace, row: int, quotas: Quotas, more: Use, more_by_type: tuple[int, ...]
 ) -> None:

@@ -17,6 +17,7 @@ from hdfsd.base.errors import (
     UnresolvedPath,
 )
 from hdfsd.base.ids import ROOT_INODE_ID
+from hdfsd.base.twins import restated_in
 from hdfsd.namespace.checks import permission
 from hdfsd.namespace.checks.permission import EXECUTE, Principal
 from hdfsd.namespace.state import attributes
@@ -63,6 +64,7 @@ class Resolved(NamedTuple):
 _AT_ROOT = Resolved("/", ROOT, NO_ROW, b"", ROOT)
 
 
+@restated_in("summary::ec_policy_of")
 def ec_policy_name_at(ns: Namespace, at: Resolved) -> str:
     """Returns the erasure coding policy of the nearest directory on a path that has one, or ""."""
     if at.snapshot_id != CURRENT:
@@ -70,6 +72,7 @@ def ec_policy_name_at(ns: Namespace, at: Resolved) -> str:
     return attributes.ec_policy_name_above(ns, at.row if at.row >= 0 else at.ancestor)
 
 
+@restated_in("tree::plain")
 def plain(ns: Namespace, path: str) -> str:
     """Returns the path without reserved prefixes, `//` and trailing `/`. Raises FileNotFound for an
     invalid /.reserved/.inodes path."""
@@ -87,6 +90,7 @@ def is_raw_path(path: str) -> bool:
     return f"{path}/".startswith(_RESERVED_RAW_PREFIX)
 
 
+@restated_in("tree::plain")
 def _without_reserved(ns: Namespace, path: str) -> str:
     if path.startswith(_RESERVED_INODES_PREFIX):
         return _path_of_inode_path(ns, path)
@@ -117,6 +121,7 @@ def _path_of_inode_path(ns: Namespace, path: str) -> str:
     return f"{base}/{rest}" if rest else base
 
 
+@restated_in("reads::resolve")
 def resolve(
     ns: Namespace,
     who: Principal | None,
@@ -162,6 +167,7 @@ def resolve(
     return Resolved(path, row, directory, encoded, directory)
 
 
+@restated_in("reads::find_in_snapshot")
 def _in_snapshot(
     ns: Namespace, who: Principal | None, path: str, *, creating: bool, follow: bool
 ) -> Resolved | None:
@@ -182,6 +188,7 @@ def _in_snapshot(
     return None
 
 
+@restated_in("reads::find_in_snapshot")
 def _below(
     ns: Namespace,
     who: Principal | None,
@@ -245,6 +252,7 @@ def _below(
     )
 
 
+@restated_in("creation::first_missing")
 def _unfinished(ns: Namespace, who: Principal | None, path: str, creating: bool) -> Resolved:
     """Walks a path whose parent is missing or is not a directory, to find out which is the case."""
     row = ROOT
@@ -288,6 +296,7 @@ def require_any(at: Resolved, text: str = "cannot find ") -> int:
     return at.row
 
 
+@restated_in("locations::look_up")
 def require_file(ns: Namespace, at: Resolved) -> int:
     """Returns the row of a file, or raises FileNotFound (INodeFile.valueOf)."""
     if at.row < 0:

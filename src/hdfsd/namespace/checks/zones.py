@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from google.protobuf.message import DecodeError
 
 from hdfsd.base.errors import IOFault
+from hdfsd.base.twins import restated_in
 from hdfsd.editlog.ops import XATTR_RAW, XAttr
 from hdfsd.namespace.checks.resolve import Resolved
 from hdfsd.namespace.state.inode import KEY_XATTR as KEY_XATTR
@@ -24,11 +25,13 @@ from hdfsd.wire.messages import hdfs
 Zone = hdfs.ZoneEncryptionInfoProto
 
 
+@restated_in("tree::inherited")
 def zone_above(ns: Namespace, row: int) -> int:
     """Returns the root of the nearest zone at or above a current row, or NO_ROW."""
     return ns.zone_search.nearest(row) if ns.zones else NO_ROW
 
 
+@restated_in("tree::inherited")
 def zone_at(ns: Namespace, at: Resolved) -> int:
     """Returns the root of the zone of a path, which need not exist, or NO_ROW."""
     if at.snapshot_id != CURRENT:
@@ -48,6 +51,7 @@ def is_reencrypting(zone: Zone) -> bool:
     )
 
 
+@restated_in("file_keys::is_key")
 def is_key(attribute: XAttr) -> bool:
     """Returns whether an xattr is the one that holds the key of a file."""
     return attribute.namespace == XATTR_RAW and attribute.name == KEY_XATTR
@@ -60,6 +64,7 @@ def key_xattr(key: EncryptedKey) -> XAttr:
     return XAttr(XATTR_RAW, KEY_XATTR, stored.SerializeToString())
 
 
+@restated_in("file_keys::of")
 def file_key(zone: Zone, xattrs: Iterable[XAttr]) -> EncryptedKey | None:
     """Returns the key among a file's xattrs. A file that was created below /.reserved/raw has none
     at first. Raises IOFault if the xattr is malformed."""
@@ -75,6 +80,7 @@ def file_key(zone: Zone, xattrs: Iterable[XAttr]) -> EncryptedKey | None:
     return EncryptedKey(zone.keyName, stored.ezKeyVersionName, stored.iv, stored.key)
 
 
+@restated_in("file_keys::write_info")
 def encryption_info(zone: Zone, xattrs: Iterable[XAttr]) -> hdfs.FileEncryptionInfoProto | None:
     """Returns what a client needs to have a file's key decrypted, or None like `file_key`."""
     key = file_key(zone, xattrs)
@@ -90,6 +96,7 @@ def encryption_info(zone: Zone, xattrs: Iterable[XAttr]) -> hdfs.FileEncryptionI
     )
 
 
+@restated_in("writes::check_move")
 def check_rename(ns: Namespace, source: Resolved, target: Resolved) -> None:
     """Raises IOFault unless both parents are in the same zone or in none. The root of a zone may
     therefore move. A zone that is being re-encrypted allows no renames, because the walk could miss

@@ -24,6 +24,7 @@ from hdfsd.base.errors import (
     XAttrNotFound,
 )
 from hdfsd.base.ids import Block, BlockId, InodeId
+from hdfsd.base.twins import restated_in
 from hdfsd.editlog.ops import XATTR_SECURITY, AclEntry, XAttr
 from hdfsd.namespace.checks import permission, zones
 from hdfsd.namespace.checks.permission import EXECUTE, READ, STICKY, Principal
@@ -126,6 +127,7 @@ class ListedRows(NamedTuple):
 
 
 @lru_cache(maxsize=4096)
+@restated_in("status::write")
 def _template(
     kind: int,
     permitted: Permission,
@@ -158,6 +160,7 @@ def _template(
     return status
 
 
+@restated_in("status::of")
 def _status(
     ns: Namespace, row: int, policy_id: int, into: hdfs.HdfsFileStatusProto | None = None
 ) -> hdfs.HdfsFileStatusProto:
@@ -172,6 +175,7 @@ def _status(
     return status
 
 
+@restated_in("status::of")
 def _template_of(ns: Namespace, row: int, policy_id: int) -> hdfs.HdfsFileStatusProto:
     kind = ns.kinds[row]
     flags = _HAS_ACL if row in ns.acls else 0
@@ -182,6 +186,7 @@ def _template_of(ns: Namespace, row: int, policy_id: int) -> hdfs.HdfsFileStatus
     return _template(kind, ns.permissions[ns.perms[row]], layout, policy_id, flags, coding)
 
 
+@restated_in("status::of")
 def _add_content(ns: Namespace, row: int, status: hdfs.HdfsFileStatusProto) -> None:
     """Adds a file's length, a directory's number of children, or a link's target."""
     kind = ns.kinds[row]
@@ -193,6 +198,7 @@ def _add_content(ns: Namespace, row: int, status: hdfs.HdfsFileStatusProto) -> N
         status.symlink = ns.symlinks[row]
 
 
+@restated_in("listing::copy")
 def _named_statuses(
     ns: Namespace, rows: Sequence[int], policy_id: int, into: hdfs.DirectoryListingProto
 ) -> list[hdfs.HdfsFileStatusProto]:
@@ -213,6 +219,7 @@ def _named_statuses(
     return statuses
 
 
+@restated_in("status::write")
 def _encoded_templates(ns: Namespace, rows: Sequence[int], policy_id: int) -> bytes:
     """Encodes a listing with the template of each row. Parsing it creates all statuses at once,
     which is several times as fast as copying each template."""
@@ -231,12 +238,14 @@ def _encoded_templates(ns: Namespace, rows: Sequence[int], policy_id: int) -> by
     return b"".join(parts)
 
 
+@restated_in("status::write")
 def add_ec_policy(status: hdfs.HdfsFileStatusProto, policy: EcPolicyRecord | None) -> None:
     if policy is not None:
         status.flags |= _HAS_EC
         status.ecPolicy.CopyFrom(policy.message())
 
 
+@restated_in("file_keys::write_info")
 def _add_encryption(
     ns: Namespace, row: int, root: int, status: hdfs.HdfsFileStatusProto, path: str = ""
 ) -> None:
@@ -249,6 +258,7 @@ def _add_encryption(
         status.fileEncryptionInfo.CopyFrom(info)
 
 
+@restated_in("file_keys::write_info")
 def _encryption(
     ns: Namespace, row: int, root: int, path: str
 ) -> hdfs.FileEncryptionInfoProto | None:
@@ -267,6 +277,7 @@ def directory_status(ns: Namespace, row: int, name: bytes, into: hdfs.HdfsFileSt
     into.flags = 0
 
 
+@restated_in("reads::get_file_info")
 def file_status(
     namespace: Namespace,
     who: Principal | None,
@@ -300,6 +311,7 @@ def file_status(
     return status
 
 
+@restated_in("reads::missing")
 def _virtual_status(at: Resolved) -> hdfs.HdfsFileStatusProto | None:
     """Returns the status of a directory that is not an inode, or None for any other path."""
     if at.path == paths.RESERVED:
@@ -328,6 +340,7 @@ def _virtual(name: bytes, mode: int, group: str, inode_id: int) -> hdfs.HdfsFile
     )
 
 
+@restated_in("creation::write_created")
 def status_by_id(
     namespace: Namespace, inode_id: int, into: hdfs.HdfsFileStatusProto | None = None
 ) -> hdfs.HdfsFileStatusProto:
@@ -345,6 +358,7 @@ def status_by_id(
     return status
 
 
+@restated_in("listing::copy")
 def listing(
     namespace: Namespace,
     who: Principal | None,
@@ -380,6 +394,7 @@ def listing(
     return found
 
 
+@restated_in("listing::copy")
 def _listing(
     ns: Namespace,
     who: Principal | None,
@@ -408,6 +423,7 @@ def _latest_own_policy(ns: Namespace, row: int) -> int:
     return attributes.latest_own_policy(ns, ns.ids[row])
 
 
+@restated_in("listing::copy")
 def _page(
     ns: Namespace, who: Principal | None, at: Resolved, start_after: bytes
 ) -> tuple[Sequence[int], int]:
@@ -455,6 +471,7 @@ def unnamed_status(namespace: Namespace, row: int, policy_id: int) -> hdfs.HdfsF
     return _status(namespace, row, policy_id)
 
 
+@restated_in("reads::missing")
 def _virtual_listing(ns: Namespace, at: Resolved, start_after: bytes) -> Listing | None:
     if at.path == paths.RESERVED:
         names = ((b".inodes", _DOT_INODES_ID), (b"raw", _RAW_ID))
@@ -484,6 +501,7 @@ def _snapshots(ns: Namespace, directory: int, start_after: bytes) -> Listing:
     return Listing(statuses, rows, len(by_name) - first - len(chosen))
 
 
+@restated_in("reads::policy_of")
 def _policy(ns: Namespace, at: Resolved) -> int:
     """Returns the effective storage policy of an existing inode."""
     return attributes.effective_policy(ns, at.row) if at.snapshot_id == CURRENT else at.policy_id
@@ -507,6 +525,7 @@ def _start_name(ns: Namespace, start_after: bytes) -> bytes:
 # ---- files
 
 
+@restated_in("locations::look_up")
 def located_file(
     namespace: Namespace, who: Principal | None, path: str, now_ms: int
 ) -> LocatedFile:
@@ -531,6 +550,7 @@ def located_file(
     return found
 
 
+@restated_in("locations::look_up")
 def check_readable(ns: Namespace, who: Principal, row: int, path: str = "") -> None:
     """Raises AccessControl unless the caller may read the file. Its directories have already been
     checked."""
@@ -539,6 +559,7 @@ def check_readable(ns: Namespace, who: Principal, row: int, path: str = "") -> N
     permission.check(ns, who, row, READ, path)
 
 
+@restated_in("locations::require_no_security_xattr")
 def _refuse_superuser(ns: Namespace, who: Principal, row: int) -> None:
     """Raises AccessControl if the file is marked as unreadable by superusers
     (FSDirectory.checkUnreadableBySuperuser)."""
@@ -554,6 +575,7 @@ def located_row(namespace: Namespace, row: int, *, in_snapshot: bool) -> Located
     return _located(namespace, row, False, in_snapshot=in_snapshot)
 
 
+@restated_in("listing::copy")
 def only_block(namespace: Namespace, row: int) -> BlockId | None:
     """Returns the block of a closed, replicated file that has exactly one, and otherwise None."""
     block_id = namespace.blocks.ids[row]
@@ -566,6 +588,7 @@ def located_status(namespace: Namespace, path: str) -> LocatedFile:
     return _located(namespace, at.row, False, in_snapshot=at.snapshot_id != CURRENT)
 
 
+@restated_in("locations::look_up")
 def _located(ns: Namespace, row: int, atime_due: bool, *, in_snapshot: bool = False) -> LocatedFile:
     """Builds the LocatedFile of a row. With `in_snapshot`, the file counts as closed, because
     nothing is written in a snapshot."""
@@ -694,6 +717,7 @@ def storage_policy(namespace: Namespace, who: Principal | None, path: str) -> in
 # ---- counts
 
 
+@restated_in("summary::write_types")
 def _add_type_quotas(
     infos: hdfs.StorageTypeQuotaInfosProto, quotas: tuple[int, ...], consumed: Sequence[int]
 ) -> None:
@@ -715,6 +739,7 @@ def _unused_type_quotas(quotas: tuple[int, ...]) -> hdfs.StorageTypeQuotaInfosPr
     return infos
 
 
+@restated_in("summary::handle")
 def count_depends_on_cleanup(namespace: Namespace, who: Principal | None, path: str) -> bool:
     """Returns whether the summary of a path has to wait for the cleanup of snapshots. An earlier
     summary would count inodes and blocks that no snapshot contains any more."""
@@ -724,6 +749,7 @@ def count_depends_on_cleanup(namespace: Namespace, who: Principal | None, path: 
     return at.row >= 0 and tree_counts.depends_on_cleanup(namespace, at)
 
 
+@restated_in("summary::handle")
 def content_summary(
     namespace: Namespace,
     who: Principal | None,
@@ -759,6 +785,7 @@ def content_summary(
     return summary
 
 
+@restated_in("summary::ec_policy_of")
 def _summarized_ec_policy(ns: Namespace, at: Resolved) -> str:
     """Returns the policy that a content summary names. A directory may show `replication`."""
     if ns.kinds[at.row] == DIRECTORY:
@@ -769,6 +796,7 @@ def _summarized_ec_policy(ns: Namespace, at: Resolved) -> str:
     return _REPLICATED_POLICY_NAME if policy is None else policy.name
 
 
+@restated_in("summary::handle")
 def _check_snapshot_root(ns: Namespace, who: Principal, at: Resolved) -> None:
     """Checks the root of a snapshot before a walk. Hadoop's error names that root by its snapshot
     path, but does not do so for inodes below it."""

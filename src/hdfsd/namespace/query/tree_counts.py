@@ -56,6 +56,7 @@ class Counts:
             self.types = [mine + sign * more for mine, more in zip(self.types, other.types)]
 
 
+@restated_in("summary::count")
 def count(
     ns: Namespace, who: Principal | None, at: Resolved
 ) -> Generator[None, None, tuple[Counts, Counts]]:
@@ -219,7 +220,7 @@ def _count_files(
         return _count_few(ns, files, inherited, counts) if inherited else [*files]
     import numpy as np
 
-    from hdfsd.namespace.state import settled_files as settled
+    import hdfsd.namespace.state.settled_files as settled
 
     rows, keys = settled.integers(files), settled.integers(inherited or _latest_policies(ns, files))
     states = settled.last_states(ns, rows, settled.are_deleted(ns, rows)) if is_former else rows
@@ -227,9 +228,10 @@ def _count_files(
         ns, rows, states, versions_from=batch_from
     )
     fits = (is_uniform if is_former else is_settled) & (np.asarray(ns.kinds)[rows] == FILE)
-    keys = keys[fits]
-    groups = settled.groups(ns, states[fits], keys, replications[fits])
-    for first, layout, number, length, _, space in groups:
+    others: list[int] = rows[~fits].tolist()
+    if others:
+        states, keys, replications = states[fits], keys[fits], replications[fits]
+    for first, layout, number, length, _, space in settled.groups(ns, states, keys, replications):
         counts.files += number
         counts.length += length
         counts.space += space
@@ -237,7 +239,6 @@ def _count_files(
         _count_types(
             counts, layout, attributes.file_policy(layout, key) if inherited else key, length
         )
-    others: list[int] = rows[~fits].tolist()
     return others
 
 
@@ -508,6 +509,7 @@ def _deleted_below(ns: Namespace, directory_ids: list[int]) -> Iterator[list[int
 # ---- single inodes
 
 
+@restated_in("summary::count")
 def _count_one(ns: Namespace, who: Principal | None, row: int, counts: Counts) -> int:
     """Counts an inode and returns the cost."""
     kind = ns.kinds[row]
@@ -526,6 +528,7 @@ def _count_one(ns: Namespace, who: Principal | None, row: int, counts: Counts) -
 @restated_in(
     "namespace.query.tree_counts._count_files", "image.usage.snapshot_diffs.SnapshotDiffs.file_at"
 )
+@restated_in("summary::count_file")
 def _count_file(
     ns: Namespace, row: int, policy_id: int, counts: Counts, charged: int | None = None
 ) -> None:
@@ -546,6 +549,7 @@ def _count_file(
         _count_types(counts, layout, policy_id, raw)
 
 
+@restated_in("summary::count_types")
 def _count_types(counts: Counts, layout: FileLayout, policy_id: int, length: int) -> None:
     """Counts files by storage type. As in Hadoop, this leaves out the parity of striped files, and
     the blocks and replicas that only snapshots need."""

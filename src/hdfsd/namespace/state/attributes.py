@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from google.protobuf.message import DecodeError
 
 from hdfsd.base.paths import ZONE_XATTR
+from hdfsd.base.twins import restated_in
 from hdfsd.editlog.ops import XATTR_RAW, XATTR_SYSTEM, XAttr
 from hdfsd.erasure.layout import Layout
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
@@ -39,6 +40,7 @@ def set_quotas(ns: Namespace, row: int, quotas: Quotas) -> None:
         ns.quotas.pop(row, None)
 
 
+@restated_in("status::own_policy")
 def own_policy(ns: Namespace, row: int) -> int:
     """Returns the id of the storage policy that is set on the inode itself, or 0."""
     if ns.kinds[row] == FILE:
@@ -46,6 +48,7 @@ def own_policy(ns: Namespace, row: int) -> int:
     return ns.directory_policies.get(row, 0)
 
 
+@restated_in("status::policy_below")
 def effective_policy(ns: Namespace, row: int) -> int:
     """Returns the storage policy id of the row or of its nearest ancestor that has one, or 0."""
     if ns.kinds[row] == FILE:
@@ -60,12 +63,14 @@ def effective_policy(ns: Namespace, row: int) -> int:
     return 0 if directory == NO_ROW else policies[directory]
 
 
+@restated_in("status::policy_below")
 def file_policy(layout: FileLayout, inherited: int) -> int:
     """Returns the storage policy that applies to a file, given the policy of its directory."""
     policy_id = layout.storage_policy_id or inherited
     return _for_striped(policy_id) if layout.ec_policy_id else policy_id
 
 
+@restated_in("striping::for_striped")
 def _for_striped(policy_id: int) -> int:
     return policy_id if policy_id in STRIPING_POLICY_IDS else 0
 
@@ -79,6 +84,7 @@ def latest_own_policy(ns: Namespace, inode_id: int) -> int:
     return 0 if row == NO_ROW else own_policy(ns, _last_shown(ns, row)[1])
 
 
+@restated_in("past::latest_policy")
 def latest_policy(ns: Namespace, inode_id: int) -> int:
     """Returns the effective policy of an inode at its latest place, also of one that only snapshots
     contain (INode.getStoragePolicyID)."""

@@ -10,9 +10,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from hdfsd.base.twins import restated_in
 from hdfsd.erasure.layout import Amount, Layout
 
 
+@restated_in("usage::space")
 def size_and_space(
     stored: Amount, replication: Amount | int, is_striped: bool = False
 ) -> tuple[Amount, Amount]:
@@ -24,6 +26,7 @@ def size_and_space(
     return stored, stored * (replication + (replication == 0))
 
 
+@restated_in("usage::of_blocks")
 def of_blocks(
     lengths: Iterable[int], replication: int, striping: Layout | None, open_bytes: int = 0
 ) -> tuple[int, int]:

@@ -90,6 +90,7 @@ def held_bytes(ns: Namespace, row: int) -> tuple[int, int]:
     return size, space // size if size else ns.layouts[ns.layout_of[row]].replication or 1
 
 
+@restated_in("usage::usage")
 def of_bytes(ns: Namespace, row: int, size: int, space: int) -> Use:
     """Returns the usage of a number of bytes in a file. `size` is 0 for a striped one. At a place
     that the file has left, the storage policy in the newest snapshot counts, because an image has
@@ -109,6 +110,7 @@ def of_files(policy_id: int, is_striped: bool, size: int, space: int) -> Use:
 @restated_in(
     "namespace.state.settled_files.SettledFiles.add_bytes", "namespace.state.batch_freeing._refund"
 )
+@restated_in("editor::current_usage")
 def of_inode(ns: Namespace, row: int) -> Use:
     """Returns the usage of a single inode."""
     if ns.kinds[row] != FILE:
@@ -128,6 +130,7 @@ def below(ns: Namespace, directory: int) -> Use:
     )
 
 
+@restated_in("editor::current_usage")
 def of_tree(ns: Namespace, row: int) -> Use:
     """Returns the usage of an inode and everything below it, including what only snapshots contain
     there."""
@@ -180,6 +183,7 @@ def of_departure(ns: Namespace, row: int) -> Use:
 # ---- changes
 
 
+@restated_in("editor::charge")
 def charge(ns: Namespace, directory: int, use: Use, sign: int = 1) -> None:
     """Adds a usage to every directory from `directory` up to the root."""
     if not any(use):
@@ -205,6 +209,7 @@ def recounting(ns: Namespace, rows: Iterable[int]) -> Iterator[None]:
         ns.totals.repeated_space += has_left * new.space - had_left * old.space
 
 
+@restated_in("editor::charge")
 def change(ns: Namespace, row: int, before: tuple[int, int]) -> None:
     """Charges the difference between a file's usage now and before."""
     size, space = held(ns, row)

@@ -42,6 +42,7 @@ _UNCHANGED = Planned()
 @restated_in(
     "namespace.state.settled_files.groups", "image.usage.snapshot_diffs.SnapshotDiffs.held"
 )
+@restated_in("editor::usage_of")
 def held(ns: Namespace, row: int, planned: Planned = _UNCHANGED) -> tuple[int, int]:
     """Returns the size and the space of a file, as `file_space` defines them."""
     if planned is _UNCHANGED and ns.blocks.ids[row] == NO_BLOCK and not _has_past(ns, row):
