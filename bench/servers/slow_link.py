@@ -17,7 +17,7 @@ READ_BYTES = 1 << 20
 async def forward(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter, delay_s: float
 ) -> None:
-    """Forwards data until one end closes the connection."""
+    """Forwards data and its end. A client may still wait for replies after that end."""
     loop = asyncio.get_running_loop()
     try:
         while data := await reader.read(READ_BYTES):
@@ -26,8 +26,10 @@ async def forward(
             else:
                 writer.write(data)
             await writer.drain()
-    finally:
-        loop.call_later(delay_s, writer.close)
+        await asyncio.sleep(delay_s)
+        writer.write_eof()
+    except OSError:
+        writer.close()
 
 
 async def main() -> None:
@@ -41,9 +43,9 @@ async def main() -> None:
         except OSError:
             writer.close()
             return
-        await asyncio.gather(
-            forward(reader, back, delay_s), forward(there, writer, 0), return_exceptions=True
-        )
+        await asyncio.gather(forward(reader, back, delay_s), forward(there, writer, 0))
+        back.close()
+        writer.close()
 
     server = await asyncio.start_server(serve, own_host or HOST, int(port), limit=READ_BYTES)
     await server.serve_forever()
