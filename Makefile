@@ -46,6 +46,8 @@ SOAK_SEED ?= $(shell shuf -n 1 -i 1000000-999999999)
 APPS ?= tests/apps
 APPLICATIONS := $(foreach name,pyspark hbase spark flink hive iceberg,$(HADOOP)/apps/$(name)/.complete)
 OTHER_JARS := $(HADOOP)/router/.complete $(HADOOP)/newest/.complete
+OLD_JARS := $(foreach version,2.7.7 2.10.2 3.1.4 3.3.6,$(HADOOP)/old/$(version)/.complete)
+JAVA8 := $(HADOOP)/java8/bin/java
 CONDA_PYTHONS ?= 3.11 3.14
 DIST ?= dist
 SITE ?= build/site
@@ -219,7 +221,7 @@ test-sim: $(READY)
 sim-remember: $(READY)
 	HDFSD_REMEMBER_SEEDS=1 $(PYTEST) -n auto --timeout 3000 -m "sim and not soak" $(call marked,sim)
 
-test-soak: test-packages interop-setup $(OTHER_JARS) $(RCLONE)
+test-soak: test-packages interop-setup $(OTHER_JARS) $(OLD_JARS) $(RCLONE)
 	@scripts/need /usr/sbin/debootstrap debootstrap "tests of the container image" \
 	  ganesha.nfsd nfs-ganesha "tests of NFS" mount.nfs nfs-common "tests of NFS" \
 	  /usr/lib/$$(uname -m)-linux-gnu/ganesha/libfsalvfs.so nfs-ganesha-vfs "tests of NFS" \
@@ -232,7 +234,7 @@ test-soak-parts: $(READY)
 	@$(BIN)/python -m tests.soak.parts $(call marked,soak)
 
 # The downloads come first, so that they do not use up the time of the campaigns.
-soak: test-packages interop-setup $(OTHER_JARS) $(APPLICATIONS)
+soak: test-packages interop-setup $(OTHER_JARS) $(OLD_JARS) $(APPLICATIONS)
 	$(BIN)/python -m tests.soak.run --minutes $(MINUTES) --seed $(SOAK_SEED) --make $(MAKE)
 
 sim: $(READY)
@@ -285,7 +287,7 @@ chaos: $(READY) $(HADOOP)/lib/classes.jsa $(PORCUPINE)
 	  $(PYTEST) -n 0 -m chaos --log-cli-level=INFO tests/chaos
 
 interop-setup: $(READY) $(MOUNT) $(HADOOP)/lib/classes.jsa $(HADOOP)/bookkeeper/.complete $(HADOOP)/clients/.ready \
-  $(LIBHADOOP) $(PORCUPINE) $(HADOOP)/.junit
+  $(LIBHADOOP) $(PORCUPINE) $(HADOOP)/.junit $(firstword $(OLD_JARS)) $(JAVA8)
 	@scripts/need java default-jre-headless "Apache Hadoop" ss iproute2 "tests of calls in flight" \
 	  /usr/sbin/nft nftables "tests of published ports" socat socat "tests of published ports" \
 	  /usr/share/zookeeper/bin/zkServer.sh zookeeper "the test of a lost machine" \
@@ -367,6 +369,21 @@ $(OTHER_JARS) $(HADOOP)/distcp/.complete: $(HADOOP)/%/.complete: tests/interop/%
 	rm -rf $(@D)
 	mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory=$(abspath $(@D))
 	@touch $@
+
+$(OLD_JARS): $(HADOOP)/old/%/.complete: tests/interop/old_versions/pom.xml
+	scripts/need mvn maven "the download of old releases of Apache Hadoop"
+	rm -rf $(@D)
+	mvn -q -B -f $< -Dhadoop.version=$* dependency:copy-dependencies -DoutputDirectory=$(abspath $(@D))
+	@touch $@
+
+# The old releases need Java 8, which Debian lacks. The archive of its classes shortens each start.
+$(JAVA8):
+	@if command -v micromamba >/dev/null; then \
+	  micromamba create -q -y -p $(abspath $(HADOOP)/java8) --override-channels -c conda-forge 'openjdk=8' && \
+	  $@ -Xshare:dump >/dev/null; \
+	else \
+	  echo "Tests with old releases of Hadoop need micromamba, which installs Java 8 from conda-forge." >&2; \
+	fi
 
 $(HADOOP)/clients/.ready: scripts/make-clients $(wildcard tests/interop/clients/*)
 	scripts/need go golang-go "HDFS clients in Go"
