@@ -20,9 +20,11 @@ from hdfsd.transfer.handshake import STALE_CREDENTIALS
 from hdfsd.transfer.replica_reads import require_success
 from hdfsd.transfer.stream import Stream
 from hdfsd.wire.checksum import ChecksumType, appended_crc
+from hdfsd.wire.hadoop_versions import too_old
 from hdfsd.wire.messages import Message, data_transfer, hdfs
 from hdfsd.wire.packets import Op, operation
 
+MD5_BYTES = 16
 BUFFER_BYTES_MIN = 32
 """Hadoop hashes its whole buffer of block checksums, which doubles from this size on. The unused
 end contains zeros."""
@@ -40,7 +42,7 @@ def file_checksum(
 ) -> FileChecksum | None:
     """Returns the checksum, or None if the blocks have none. Raises IOFault if a file is being
     written, or if no DataNode answers for a block. `composite` asks for COMPOSITE_CRC, whatever
-    the settings say."""
+    the settings say. Raises Unsupported if a DataNode is too old for that."""
     if located.underConstruction:
         raise IOFault(f"Fail to get checksum, since file {path} is under construction.")
     if not located.blocks:
@@ -101,13 +103,18 @@ def _ask(
                 with datanodes.asked(
                     node, request, len(nodes), token=block.blockToken, watch=watch
                 ) as stream:
-                    return _answer(stream)
+                    answer = _answer(stream)
             except (LinkError, PeerError, RemoteFault) as error:
                 reasons.append(reason_of(node, error))
                 if isinstance(error, STALE_CREDENTIALS):
                     is_refused = True
                 else:
                     datanodes.exclude(node)
+            else:
+                # An old DataNode ignores the option, and answers with an MD5.
+                if composite and len(answer.blockChecksum) == MD5_BYTES:
+                    raise too_old("COMPOSITE_CRC", "BlockChecksumTypeProto.COMPOSITE_CRC")
+                return answer
         pause_s = next(renewals_s, None)
         if not is_refused or pause_s is None or datanodes.namenode is None:
             causes = "; ".join(reasons) or "no DataNode has it"

@@ -81,6 +81,9 @@ class FileCopier:
         is_newer = 0 < status.modified_ms < present.modified_ms
         if action is Action.SKIP and needs_download and rules.trusts_times and is_newer:
             return action
+        is_plain = not (status.is_encrypted or present.is_encrypted or source.is_raw)
+        if action is Action.SKIP and is_plain and source.handle.matches_without_crc(target.handle):
+            return action
         with reading():
             crc = source.handle.crc(present.length)
         with suppress(IOFault):  # A target whose blocks are lost is replaced.

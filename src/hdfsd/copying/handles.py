@@ -12,7 +12,7 @@ from dataclasses import replace
 
 import google_crc32c
 
-from hdfsd.base.errors import HdfsdError, IOFault, NotBuilt
+from hdfsd.base.errors import HdfsdError, IOFault, NotBuilt, RemoteFault
 from hdfsd.client.file_reader import Span
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.new_file import FLAGS, NewFile
@@ -74,6 +74,10 @@ class Handle(ABC):
         return listed.length
 
     def is_being_written(self) -> bool:
+        return False
+
+    def matches_without_crc(self, other: Handle) -> bool:
+        """Returns whether a cheaper way than `crc` shows that two unencrypted files are equal."""
         return False
 
     def crc(self, length: int) -> int | None:
@@ -191,6 +195,17 @@ class HdfsHandle(ClusterHandle):
 
     def is_being_written(self) -> bool:
         return not self.filesystem.is_closed(self.path)
+
+    def matches_without_crc(self, other: Handle) -> bool:
+        """Compares the MD5 checksums if `crc` would have to read the data from old DataNodes.
+        These checksums match only if the sizes of blocks and chunks are equal too."""
+        if isinstance(other, HdfsHandle) and (
+            self.filesystem.lacks_composite_crc or other.filesystem.lacks_composite_crc
+        ):
+            with suppress(RemoteFault):
+                found = self.filesystem.checksum(self.path)
+                return found is not None and found == other.filesystem.checksum(other.path)
+        return False
 
     def crc(self, length: int) -> int | None:
         """Lets the DataNodes compute the CRC. The data is read only if they can't do that."""

@@ -19,6 +19,7 @@ from hdfsd.base.errors import (
     HdfsdError,
     HealthCheckFailed,
     InvariantBroken,
+    NoSuchMethod,
     NoSuchProtocol,
     RemoteFault,
     SaslFailed,
@@ -164,7 +165,9 @@ class Questions:
 
         async def ask(client: RpcClient) -> None:
             request = client_namenode.HAServiceStateRequestProto()
-            with suppress(StandbyError):  # A standby leaves tokens to the active NameNode.
+            # A standby leaves tokens to the active NameNode. An old NameNode refuses the method
+            # only after it has accepted the login.
+            with suppress(StandbyError, NoSuchMethod):
                 await client.call("getHAServiceState", request, deadline_ms=self.timeout_ms)
 
         return await self._limited(address, lambda: self._call(address, CLIENT_PROTOCOL, ask))
@@ -272,7 +275,10 @@ class Questions:
 
     async def settings(self, address: Address) -> Reply[Configuration]:
         async def ask() -> Configuration:
-            data, _, _ = await self._get(f"{url_of(address)}/conf", "application/json")
+            # Hadoop 2 reads the format from the query, and Hadoop 3 from the header.
+            data, _, _ = await self._get(
+                f"{url_of(address)}/conf", "application/json", format="json"
+            )
             return Configuration(
                 {
                     str(row["key"]): SetProperty(

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any, TypeVar
 
 from hdfsd.base import uris
-from hdfsd.base.errors import AccessControl, ConfigError, FileNotFound, RetryStartFile
+from hdfsd.base.errors import AccessControl, ConfigError, FileNotFound, RetryStartFile, Unsupported
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.client.block_writer import WritableFile
@@ -38,6 +38,7 @@ from hdfsd.client.file_reader import (
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.idle_streams import IdleStreams
 from hdfsd.client.new_file import FLAGS, NewFile
+from hdfsd.client.older_calls import OlderCalls
 from hdfsd.client.proxy import NameNodeProxy, namenodes_behind
 from hdfsd.client.silence.lost_datanodes import LostDataNodes
 from hdfsd.config.configuration import Configuration
@@ -68,6 +69,7 @@ from hdfsd.io.security.login import client_login, login_of
 from hdfsd.io.shared_names import addresses_behind
 from hdfsd.ports.http import HttpClient
 from hdfsd.ports.key_provider import KeyProvider
+from hdfsd.wire.hadoop_versions import too_old
 from hdfsd.wire.integers import int64, uint64
 from hdfsd.wire.messages import Message, acl, client_namenode, hdfs
 from hdfsd.wire.services import CLIENT_DATANODE_PROTOCOL, CLIENT_PROTOCOL
@@ -95,6 +97,8 @@ APPEND, NEW_BLOCK = client_namenode.APPEND, client_namenode.NEW_BLOCK
 LAZY_PERSIST = client_namenode.LAZY_PERSIST
 LISTING_PAGES_MAX = 1 << 20
 IDLE_STREAMS_MAX = 32
+_ACL_BIT, _ENCRYPTED_BIT = 1 << 12, 1 << 13
+"""The bits of a permission that Hadoop 2 sends instead of flags (FsPermissionExtension)."""
 QUOTA_TYPES = ("SSD", "DISK", "ARCHIVE", "PROVIDED", "NVDIMM")
 """The storage types that can have a quota, in the order of Hadoop's StorageType."""
 STORAGE_TYPES = ("RAM_DISK", *QUOTA_TYPES)
@@ -118,6 +122,9 @@ class HdfsFileSystem:
         `keeps_connections`, reads reuse their connections, and look-ups get one of their own."""
         self._keeps_connections = keeps_connections
         self._lookups: DirectLookups | None = None
+        self._older_calls = OlderCalls()
+        self.lacks_composite_crc = False
+        """Whether a DataNode has turned out to be too old for COMPOSITE_CRC."""
         self._real_user = real_user
         self.uri = f"hdfs://{authority}"
         self.user = user or login_of(settings.security).user
@@ -153,10 +160,12 @@ class HdfsFileSystem:
     def datanodes(self) -> DataNodes:
         return self._datanodes
 
-    def call_namenode(self, address: Address, method: str, request: Message) -> Any:
+    def call_namenode(
+        self, address: Address, method: str, request: Message, protocol: str = CLIENT_PROTOCOL
+    ) -> Any:
         """Calls one NameNode in any HA state and returns its reply. Raises RemoteFault or
         LinkError."""
-        return self._ask(address, CLIENT_PROTOCOL, method, request)
+        return OlderCalls().call(partial(self._ask, address, protocol), method, request)
 
     def call_active(self, method: str, request: Message) -> Any:
         """Calls the NameNode that serves clients and returns its reply. Raises RemoteFault or
@@ -184,6 +193,9 @@ class HdfsFileSystem:
     def _call(self, method: str, request: Message) -> Any:
         if self._lookups is not None and (reply := self._lookups.call(method, request)) is not None:
             return reply
+        return self._older_calls.call(self._send, method, request)
+
+    def _send(self, method: str, request: Message) -> Any:
         return self._runner.run(self._call_proxy(method, request))
 
     async def _call_proxy(self, method: str, request: Message) -> Any:
@@ -331,14 +343,19 @@ class HdfsFileSystem:
 
     def composite_crc(self, path: str, length: int) -> FileChecksum | None:
         """Returns the COMPOSITE_CRC of a file's first bytes, which does not depend on its blocks.
-        Returns None if DataNodes can't supply it: for an open, encrypted or shorter file."""
+        Returns None if DataNodes can't supply it: for an open, encrypted or shorter file, or if
+        they are too old."""
         located = self._located(path)
         is_encrypted = located.HasField("fileEncryptionInfo")
         if located.underConstruction or is_encrypted or located.fileLength < length:
             return None
         located.fileLength = length
         del located.blocks[sum(block.offset < length for block in located.blocks) :]
-        return file_checksum(self._datanodes, path, located, composite=True)
+        try:
+            return file_checksum(self._datanodes, path, located, composite=True)
+        except Unsupported:
+            self.lacks_composite_crc = True
+            return None
 
     def is_closed(self, path: str) -> bool:
         request = client_namenode.IsFileClosedRequestProto(src=path)
@@ -360,7 +377,12 @@ class HdfsFileSystem:
         request = client_namenode.ListOpenFilesRequestProto(id=0, types=[kind], path=prefix)
         while True:
             answer = self.call_active("listOpenFiles", request)
-            yield from answer.entries
+            if answer.types:
+                yield from answer.entries
+            elif kind == client_namenode.ALL_OPEN_FILES:  # Hadoop 2 ignores the kind and the path.
+                yield from (one for one in answer.entries if one.path.startswith(prefix))
+            else:
+                raise too_old("-blockingDecommission", "ListOpenFilesRequestProto.types")
             if not answer.hasMore or not answer.entries:
                 return
             request.id = answer.entries[-1].id
@@ -675,21 +697,22 @@ def _is_host(authority: str) -> bool:
 
 
 def _status_of(row: Any, path: str) -> FileStatus:
+    bits = row.permission.perm
     return FileStatus(
         path=path,
         is_directory=row.fileType == hdfs.HdfsFileStatusProto.IS_DIR,
         length=row.length,
-        mode=row.permission.perm & 0o1777,
+        mode=bits & 0o1777,
         owner=row.owner,
         group=row.group,
         modified_ms=row.modification_time,
         accessed_ms=row.access_time,
         replication=row.block_replication,
         block_size=row.blocksize,
-        has_acl=bool(row.flags & hdfs.HdfsFileStatusProto.HAS_ACL),
+        has_acl=bool(row.flags & hdfs.HdfsFileStatusProto.HAS_ACL or bits & _ACL_BIT),
         erasure_coding=layout_of(row.ecPolicy).name if row.HasField("ecPolicy") else "",
         file_id=row.fileId,
-        is_encrypted=bool(row.flags & hdfs.HdfsFileStatusProto.HAS_CRYPT),
+        is_encrypted=bool(row.flags & hdfs.HdfsFileStatusProto.HAS_CRYPT or bits & _ENCRYPTED_BIT),
         is_open=row.HasField("locations") and row.locations.underConstruction,
     )
 

@@ -34,6 +34,7 @@ from hdfsd.rpc.connection import missing_fields
 from hdfsd.rpc.frames import CALL_ID_MAX, Disconnect
 from hdfsd.rpc.sasl_frames import SaslFrames
 from hdfsd.wire.framing import FRAME_BYTES_MAX
+from hdfsd.wire.hadoop_versions import explained
 from hdfsd.wire.messages import DecodeError, Message
 from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS, Method
 from hdfsd.wire.strings import bad_string
@@ -526,7 +527,7 @@ class _Link(asyncio.Protocol):
         if pending.waiter.done():
             return  # The caller was cancelled.
         if response.fault is not None:
-            pending.waiter.set_exception(response.fault)
+            pending.waiter.set_exception(explained(pending.method, response.fault))
             return
         try:
             message = parse_reply(pending.method, response.payload)

@@ -10,6 +10,7 @@ from typing import Any
 from hdfsd.base.command_syntax import (
     Syntax,
 )
+from hdfsd.base.errors import NoSuchMethod, Unsupported
 from hdfsd.base.java.formats import date_text, share_text, size_with_text
 from hdfsd.base.units import rough_duration
 from hdfsd.cli.common.daemon_calls import Command, active_namenode, default_hdfs
@@ -55,8 +56,7 @@ def run_report(filesystems: FileSystems, words: Sequence[str]) -> None:
     for word in words:
         if word not in known:
             print(f"report: {word} is not an option and has no effect", file=sys.stderr)
-    for word in wanted or known:
-        title, nodes = _nodes(ask, word)
+    for title, nodes in _lists(ask, wanted).values():
         if nodes or wanted:
             print(f"{title} datanodes ({len(nodes)}):\n")
         for text in look_up_all(node_text, nodes):
@@ -70,8 +70,8 @@ def json_report(filesystems: FileSystems, words: Sequence[str]) -> object:
         "getFsReplicatedBlockStats", client_namenode.GetFsReplicatedBlockStatsRequestProto()
     )
     groups = ask("getFsECBlockGroupStats", client_namenode.GetFsECBlockGroupStatsRequestProto())
-    known = list(REPORT.options)
-    wanted = [word for word in known if word in words] or known
+    wanted = [word for word in REPORT.options if word in words]
+    deletions = blocks.pending_deletion_blocks + groups.pending_deletion_blocks
     return {
         "safeMode": _safe_mode(ask),
         "capacity": stats.capacity,
@@ -81,12 +81,15 @@ def json_report(filesystems: FileSystems, words: Sequence[str]) -> object:
         "corruptBlocks": blocks.corrupt_blocks + groups.corrupt_blocks,
         "missingBlocks": blocks.missing_blocks + groups.missing_blocks,
         "missingBlocksWithReplicationOne": blocks.missing_repl_one_blocks,
-        "pendingDeletionBlocks": blocks.pending_deletion_blocks + groups.pending_deletion_blocks,
+        "pendingDeletionBlocks": deletions if blocks.HasField("pending_deletion_blocks") else None,
         "lowRedundancyBlockGroups": groups.low_redundancy,
         "corruptBlockGroups": groups.corrupt_blocks,
         "missingBlockGroups": groups.missing_blocks,
         "bytesInFuture": stats.blocks_in_future,
-        "datanodes": {word[1:]: [_node_json(n) for n in _nodes(ask, word)[1]] for word in wanted},
+        "datanodes": {
+            word[1:]: [_node_json(n) for n in nodes]
+            for word, (_, nodes) in _lists(ask, wanted).items()
+        },
     }
 
 
@@ -111,6 +114,20 @@ def _safe_mode(ask: Ask) -> bool:
         action=client_namenode.SAFEMODE_GET, checked=False
     )
     return bool(ask("setSafeMode", request).result)
+
+
+def _lists(
+    ask: Ask, wanted: Sequence[str]
+) -> Mapping[str, tuple[str, Sequence[hdfs.DatanodeInfoProto]]]:
+    """Returns the wanted lists by their options, or else all lists that the NameNode has."""
+    found = {}
+    for word in wanted or REPORT.options:
+        try:
+            found[word] = _nodes(ask, word)
+        except (NoSuchMethod, Unsupported):
+            if wanted:
+                raise
+    return found
 
 
 def _nodes(ask: Ask, word: str) -> tuple[str, Sequence[hdfs.DatanodeInfoProto]]:
@@ -175,7 +192,8 @@ def _last_figures(stats: Any) -> Iterator[str]:
             "\tLow redundancy blocks with highest priority to recover: "
             f"{stats.highest_prio_low_redundancy_blocks}"
         )
-    yield f"\tPending deletion blocks: {stats.pending_deletion_blocks}"
+    if stats.HasField("pending_deletion_blocks"):
+        yield f"\tPending deletion blocks: {stats.pending_deletion_blocks}"
 
 
 def node_text(node: hdfs.DatanodeInfoProto) -> str:
@@ -201,9 +219,11 @@ def node_text(node: hdfs.DatanodeInfoProto) -> str:
         f"Cache Remaining%: {share_text(cache_left, node.cacheCapacity)}",
         f"Xceivers: {node.xceiverCount}",
         f"Last contact: {date_text(node.lastUpdate)}",
-        f"Last Block Report: {date_text(reported_ms) if reported_ms else 'Never'}",
-        f"Num of Blocks: {node.numBlocks}",
     ]
+    if node.HasField("lastBlockReportTime"):
+        lines.append(f"Last Block Report: {date_text(reported_ms) if reported_ms else 'Never'}")
+    if node.HasField("numBlocks"):
+        lines.append(f"Num of Blocks: {node.numBlocks}")
     if progress := LeavingProgress.of(node):
         lines.append(f"Copy progress: {_progress_text(progress)}")
     return "\n".join(lines)
@@ -248,7 +268,7 @@ def _node_json(node: hdfs.DatanodeInfoProto) -> Mapping[str, object]:
         "cacheCapacity": node.cacheCapacity,
         "cacheUsed": node.cacheUsed,
         "xceivers": node.xceiverCount,
-        "blocks": node.numBlocks,
+        "blocks": node.numBlocks if node.HasField("numBlocks") else None,
         "lastContactMs": node.lastUpdate,
         "lastBlockReportMs": node.lastBlockReportTime or None,
         **_progress_json(node),

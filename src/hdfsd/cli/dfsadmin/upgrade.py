@@ -10,11 +10,13 @@ from hdfsd.base.command_syntax import (
     Syntax,
     one_of,
 )
-from hdfsd.base.errors import HdfsdError, IOFault, StandbyError, UsageError
+from hdfsd.base.errors import HdfsdError, IOFault, NoSuchMethod, StandbyError, UsageError
 from hdfsd.base.ids import Address
 from hdfsd.cli.common.daemon_calls import Command, ask_each, default_hdfs, report_each
+from hdfsd.client.older_calls import ACTIVE_PROBE
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
-from hdfsd.wire.messages import client_namenode
+from hdfsd.wire.messages import client_namenode, namenode
+from hdfsd.wire.services import NAMENODE_PROTOCOL
 
 HELP = """query: shows whether an upgrade is finalized.
 \tfinalize: the same as -finalizeUpgrade."""
@@ -43,7 +45,12 @@ def report(filesystems: FileSystems, words: Sequence[str]) -> object:
 
 def _status(filesystem: HdfsFileSystem, address: Address) -> bool:
     request = client_namenode.UpgradeStatusRequestProto()
-    return bool(filesystem.call_namenode(address, "upgradeStatus", request).upgradeFinalized)
+    try:
+        return bool(filesystem.call_namenode(address, "upgradeStatus", request).upgradeFinalized)
+    except NoSuchMethod:
+        older = namenode.IsUpgradeFinalizedRequestProto()
+        reply = filesystem.call_namenode(address, "isUpgradeFinalized", older, NAMENODE_PROTOCOL)
+        return bool(reply.isUpgradeFinalized)
 
 
 def _query(filesystem: HdfsFileSystem) -> None:
@@ -78,8 +85,7 @@ def _has_active(filesystem: HdfsFileSystem) -> bool:
     failure: HdfsdError | None = None
     for address in filesystem.namenodes:
         try:
-            request = client_namenode.GetFileInfoRequestProto(src="/")
-            filesystem.call_namenode(address, "getFileInfo", request)
+            filesystem.call_namenode(address, *ACTIVE_PROBE)
         except StandbyError:
             continue
         except HdfsdError as error:

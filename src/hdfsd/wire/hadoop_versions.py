@@ -1,0 +1,59 @@
+"""Data. The calls and options that Hadoop 2.7 lacks, with the release series that added each.
+
+A series stands for its last release, because Hadoop also adds calls in maintenance releases. The
+versions only explain refusals. Clients learn from a daemon's replies what it can do.
+"""
+
+from collections.abc import Mapping
+
+from hdfsd.base.errors import NoSuchMethod, NoSuchProtocol, RemoteFault, Unsupported
+from hdfsd.wire.services import RECONFIGURATION_PROTOCOL, Method
+
+_ADDED = {
+    "2.8": """evictWriters getBalancerBandwidth getQuotaUsage getStoragePolicy listOpenFiles
+        listReconfigurableProperties unsetStoragePolicy
+        SafeModeActionProto.SAFEMODE_FORCE_EXIT ContentSummaryProto.snapshotLength""",
+    "2.9": """getVolumeReport isRollingUpgrade ReconfigurationProtocolService
+        DatanodeReportTypeProto.IN_MAINTENANCE CachePoolInfoProto.defaultReplication""",
+    "2.10": "getHAServiceState getJournaledEdits msync transitionToObserver",
+    "3.0": """addErasureCodingPolicies disableErasureCodingPolicy enableErasureCodingPolicy
+        getErasureCodingCodecs getErasureCodingPolicies getErasureCodingPolicy
+        removeErasureCodingPolicy setErasureCodingPolicy unsetErasureCodingPolicy
+        getFsECBlockGroupStats getFsReplicatedBlockStats getSnapshotDiffReportListing
+        listReencryptionStatus reencryptEncryptionZone
+        cancelDiskBalancerPlan getDiskBalancerSetting queryDiskBalancerPlan submitDiskBalancerPlan
+        CreateRequestProto.ecPolicyName ListOpenFilesRequestProto.types
+        SaveNamespaceRequestProto.timeWindow""",
+    "3.1": """getLocatedFileInfo upgradeStatus BlockChecksumTypeProto.COMPOSITE_CRC
+        StorageTypeProto.PROVIDED TriggerBlockReportRequestProto.nnAddress""",
+    "3.2": "getNextSPSPath satisfyStoragePolicy",
+    "3.3": "getBatchedListing getECTopologyResultForPolicies getSlowDatanodeReport",
+    "3.4": "getEnclosingRoot getSnapshotListing StorageTypeProto.NVDIMM",
+}
+SINCE: Mapping[str, str] = {
+    name: series for series, names in _ADDED.items() for name in names.split()
+}
+"""The series by the name of a method, service, field or enum value in the .proto files."""
+
+_REQUIRED_VALUES = {
+    "setSafeMode": ("forceExit", "SafeModeActionProto.SAFEMODE_FORCE_EXIT"),
+    "getDatanodeReport": ("maintenance", "DatanodeReportTypeProto.IN_MAINTENANCE"),
+}
+"""The newer values of required fields. An older daemon reports such a field as missing."""
+
+
+def too_old(subject: str, name: str) -> Unsupported:
+    """Returns the error for a daemon that lacks `name` of SINCE. `subject` is the user's word."""
+    return Unsupported(f"{subject} needs Hadoop {SINCE[name]} or later, and the server is older")
+
+
+def explained(method: Method, fault: RemoteFault) -> RemoteFault:
+    """Returns the fault of a call, with the version that it needs if the daemon is too old."""
+    if isinstance(fault, NoSuchMethod) and method.name in SINCE:
+        return NoSuchMethod(too_old(f"the call {method.name}", method.name).message)
+    if isinstance(fault, NoSuchProtocol) and method.protocol == RECONFIGURATION_PROTOCOL:
+        line, series = fault.message.partition("\n")[0], SINCE["ReconfigurationProtocolService"]
+        return NoSuchProtocol(f"{line} (it needs a NameNode of Hadoop {series} or later)")
+    if method.name in _REQUIRED_VALUES and fault.message.startswith("Message missing required"):
+        return too_old(*_REQUIRED_VALUES[method.name])
+    return fault
