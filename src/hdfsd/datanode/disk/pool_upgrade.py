@@ -17,6 +17,7 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import RemoteFault, StorageError
 from hdfsd.base.ids import DATANODE_LAYOUT_VERSION, NamespaceInfo
+from hdfsd.datanode.disk.restart_markers import move_markers
 from hdfsd.datanode.disk.trash import Trash
 from hdfsd.datanode.disk.volume_identity import PoolVersion, mark_pool
 from hdfsd.datanode.replicas import layout
@@ -132,6 +133,9 @@ class PoolUpgrade:
         self._delete(PREVIOUS)
         self._move(CURRENT, PREVIOUS_TMP)
         count = self._link_blocks()
+        if os.path.isdir(rbw := self._path(PREVIOUS_TMP, layout.RBW)):
+            # Writers continue in the new state, so a rollback must not find their markers.
+            move_markers(rbw, self._path(CURRENT, layout.RBW))
         mark_pool(self.pool, namespace)
         self._move(PREVIOUS_TMP, PREVIOUS)
         log.info("Upgrade of %s is complete: %d files linked", self.pool, count)

@@ -12,6 +12,7 @@ import contextlib
 import logging
 import os
 import time
+from collections.abc import Iterator
 
 from hdfsd.base.ids import BlockId
 from hdfsd.datanode.replicas import layout
@@ -24,20 +25,33 @@ MARKER_BYTES_MAX = 64
 def write_marker(directory: str, block_id: BlockId, within_ms: int) -> None:
     """Writes a marker, or raises OSError. The marker need not be durable: without it, the replica
     awaits recovery."""
-    with open(f"{directory}:{layout.restart_name(block_id)}", "wb") as file:
+    with open(_path(directory, block_id), "wb") as file:
         file.write(b"%d" % (time.time_ns() // 1_000_000 + within_ms))
+
+
+def move_markers(source: str, target: str) -> None:
+    """Hands the markers of one directory of replicas over to another. Raises OSError."""
+    for block_id, path in _markers(source):
+        os.rename(path, _path(target, block_id))
+
+
+def _path(directory: str, block_id: BlockId) -> str:
+    return f"{directory}:{layout.restart_name(block_id)}"
+
+
+def _markers(directory: str) -> Iterator[tuple[BlockId, str]]:
+    parent, _, own = directory.rpartition("/")
+    beside = [name.partition(":") for name in os.listdir(parent)]
+    names = [(":", name) for first, _, name in beside if first == own]
+    for separator, name in (*names, *(("/", name) for name in os.listdir(directory))):
+        if (block_id := layout.parse_restart_name(name)) is not None:
+            yield block_id, directory + separator + name
 
 
 def take_markers(directory: str) -> set[BlockId]:
     """Deletes all markers, and returns the blocks whose deadline has not passed. Raises OSError."""
     in_time = set()
-    parent, _, own = directory.rpartition("/")
-    beside = [name.partition(":") for name in os.listdir(parent)]
-    names = [(":", name) for first, _, name in beside if first == own]
-    for separator, name in (*names, *(("/", name) for name in os.listdir(directory))):
-        if (block_id := layout.parse_restart_name(name)) is None:
-            continue
-        path = directory + separator + name
+    for block_id, path in _markers(directory):
         try:
             with open(path, "rb") as file:
                 deadline = file.read(MARKER_BYTES_MAX).strip()

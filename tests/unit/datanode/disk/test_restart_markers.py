@@ -85,6 +85,16 @@ def test_a_marker_of_an_earlier_release_counts(lab: Any) -> None:
     assert not earlier.exists()
 
 
+def test_a_marker_counts_after_an_upgrade_of_the_layout(lab: Any) -> None:
+    node = lab.start()
+    announce_restart(node, begin_to_write(lab, [node]))
+    for path in node.root.rglob("VERSION"):
+        path.write_text(path.read_text().replace("layoutVersion=-57", "layoutVersion=-56"))
+    assert lab.restart(node).store.find(ID).state is ReplicaState.RBW
+    assert node.files(f"previous/rbw/blk_{ID}")
+    assert not list(node.root.rglob("*.restart"))
+
+
 def test_a_marker_does_not_vouch_for_a_damaged_replica(lab: Any) -> None:
     node = lab.start()
     announce_restart(node, begin_to_write(lab, [node]))
