@@ -547,7 +547,7 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
     ) -> Any:
         """Returns the content of a file, or a dictionary for a list, a pattern or a tree."""
         names = self.expand_path(path, recursive=recursive, **kwargs)
-        read = partial(self.cat_file, **kwargs)
+        read: Callable[[str], bytes] = partial(self.cat_file, **kwargs)
         if len(names) == 1 and not isinstance(path, list) and names[0] == self._absolute(path):
             return read(names[0])
         found = outcomes(read, names, () if on_error == "raise" else (Exception,))

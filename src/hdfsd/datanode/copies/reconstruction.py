@@ -24,7 +24,7 @@ from hdfsd.datanode.replicas.repair_pace import BLOCK_COST_BYTES
 from hdfsd.datanode.transfer.peers import OPERATION_ERRORS, Peers
 from hdfsd.datanode.transfer.port_pools import PortPool
 from hdfsd.datanode.transfer.read_packets import PACKET_BYTES
-from hdfsd.datanode.transfer.sender import BATCH_BYTES
+from hdfsd.datanode.transfer.sender import SEND_BUFFER_BYTES
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.erasure.coder import UnitsDisagree
 from hdfsd.erasure.layout import layout_of
@@ -235,7 +235,7 @@ class _UnitWriter:
             end = min(start + packet_bytes, len(data))
             own = crcs[checksum.crcs_bytes(start) : checksum.crcs_bytes(end)]
             batch += self._header(end - start, len(own)), own, memoryview(data)[start:end]
-            if end == len(data) or end // BATCH_BYTES > start // BATCH_BYTES:
+            if end == len(data) or end // SEND_BUFFER_BYTES > start // SEND_BUFFER_BYTES:
                 self._stream.send(b"".join(batch))
                 batch.clear()
 

@@ -32,7 +32,7 @@ from hdfsd.wire.checksum import META_HEADER_BYTES, BytesLike, ChunkChecksum
 _VECTORS_MAX = 512
 """The number of buffers per write call, which is below the system's IOV_MAX."""
 _COPY_BYTES = 1 << 20
-_READAHEAD_STEP_BYTES = 128 << 10
+_READAHEAD_PIECE_BYTES = 128 << 10
 """Linux cuts each request to read ahead down to a limit of the device, by default at least this."""
 WRITEBACK_BYTES = 4 << 20
 """When writeback is started early, it is started once per this many bytes."""
@@ -241,8 +241,8 @@ class ReplicaFiles:
     def read_ahead(self, offset: int, count: int) -> None:
         """Starts reading a range into the page cache."""
         with contextlib.suppress(OSError):
-            for at in range(offset, offset + count, _READAHEAD_STEP_BYTES):
-                size = min(_READAHEAD_STEP_BYTES, offset + count - at)
+            for at in range(offset, offset + count, _READAHEAD_PIECE_BYTES):
+                size = min(_READAHEAD_PIECE_BYTES, offset + count - at)
                 os.posix_fadvise(self.data, at, size, os.POSIX_FADV_WILLNEED)
 
     def drop_pages(self, offset: int, count: int) -> None:

@@ -25,7 +25,7 @@ from hdfsd.wire.framing import varint
 from hdfsd.wire.messages import data_transfer
 from hdfsd.wire.packets import Status, delimited
 
-BATCH_BYTES = 256 << 10
+SEND_BUFFER_BYTES = 256 << 10
 """The data that Python handles at a time. It stays in the processor's cache meanwhile."""
 SHORT_READ_BYTES = 128 << 10
 """Up to this length, copying the data is cheaper than the extra system calls of sendfile."""
@@ -173,7 +173,7 @@ class BlockSender:
     def _send_batch(self, stream: ReplicaStream, first: int) -> int:
         """Sends a few packets, and returns the first one that was not sent."""
         files, packets, throttle = self._snapshot.files, self._packets, self._throttle
-        batch_bytes = throttle.packet_bytes(BATCH_BYTES) if throttle else BATCH_BYTES
+        batch_bytes = throttle.packet_bytes(SEND_BUFFER_BYTES) if throttle else SEND_BUFFER_BYTES
         stop = min(first + max(1, batch_bytes // packets.packet_bytes), packets.total)
         at, count = packets.data(first, stop)
         if throttle is not None:

@@ -190,7 +190,8 @@ def groups(
         order = np.lexsort(table := np.array(columns))
         starts += (np.flatnonzero(np.diff(table.take(order, axis=1)).any(axis=0)) + 1).tolist()
         states, firsts = states[order], order[starts].tolist()
-    bounds, stored = [*starts, len(states)], {}
+    bounds = [*starts, len(states)]
+    stored: dict[int, list[int]] = {}
     for at, first in enumerate(firsts):
         layout = ns.layouts[layouts.item(first)]
         for policy in (0, layout.ec_policy_id):

@@ -9,7 +9,6 @@ import mmap
 import os
 import random
 import socket
-import time
 from typing import Any
 
 import pytest
@@ -26,6 +25,7 @@ from hdfsd.datanode.writes.packet_writer import PacketWriter
 from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
 from hdfsd.wire.messages import data_transfer
 from hdfsd.wire.packets import Status, packet_header
+from tests.support.waiting import wait_for
 
 pytestmark = pytest.mark.skipif(not native.AVAILABLE, reason="the extension is missing")
 DATA = random.Random(1).randbytes(12 << 20)
@@ -245,6 +245,5 @@ def test_resting_writers_that_flush_together_are_served_by_the_extension(
             writing.send(512 * seqno, DATA[:512])
         assert all(writing.ack() == (seqno, [0]) for writing in writers)
         monkeypatch.setattr(PacketWriter, "write", lambda *args: calls.append(1) or write(*args))
-        while node.store._replicas.growing:
-            time.sleep(0.02)
+        wait_for("the writers rest", lambda: not node.store._replicas.growing)
     assert len(calls) < len(writers)  # On a busy machine, a run may end before it has begun.
