@@ -88,7 +88,9 @@ def test_open_files_come_in_pages(calls: DaemonCalls, capsys: Capture) -> None:
         entry = c.OpenFilesBatchResponseProto(
             id=number, path=f"/d/f{number}", clientName="DFSClient_1", clientMachine="10.0.0.1"
         )
-        return c.ListOpenFilesResponseProto(entries=[entry], hasMore=number < 2)
+        return c.ListOpenFilesResponseProto(
+            entries=[entry], hasMore=number < 2, types=request.types
+        )
 
     calls.answers["listOpenFiles"] = page
     assert main([*ONE, "-listOpenFiles", "-path", "/d"]) == 0
