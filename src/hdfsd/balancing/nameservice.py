@@ -25,6 +25,7 @@ from hdfsd.base.errors import (
     FileNotFound,
     HdfsdError,
     IOFault,
+    NoSuchMethod,
     RecoveryInProgress,
 )
 from hdfsd.base.ids import Address
@@ -120,8 +121,14 @@ class Nameservice:
         finalized = self.call(
             "isUpgradeFinalized", namenode_messages.IsUpgradeFinalizedRequestProto()
         )
-        rolling = self.call("isRollingUpgrade", namenode_messages.IsRollingUpgradeRequestProto())
-        return bool(rolling.isRollingUpgrade or not finalized.isUpgradeFinalized)
+        try:
+            request = namenode_messages.IsRollingUpgradeRequestProto()
+            is_rolling = self.call("isRollingUpgrade", request).isRollingUpgrade
+        except NoSuchMethod:
+            query = client_namenode.RollingUpgradeRequestProto(action=client_namenode.QUERY)
+            info = self.files.call_active("rollingUpgrade", query).rollingUpgradeInfo
+            is_rolling = info.startTime and not info.finalizeTime
+        return bool(is_rolling or not finalized.isUpgradeFinalized)
 
     def blocks_of(
         self, group: Group, settings: BalancerSettings

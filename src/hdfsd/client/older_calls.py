@@ -10,7 +10,7 @@ from hdfsd.wire.messages import Message, client_namenode, ha_service, hdfs
 
 Call = Callable[[str, Message], Any]
 
-ACTIVE_PROBE = "getFileInfo", client_namenode.GetFileInfoRequestProto(src="/")
+ACTIVE_PROBE: tuple[str, Message] = "getFileInfo", client_namenode.GetFileInfoRequestProto(src="/")
 """A call that every user may make and that a standby refuses (HAUtil.isAtLeastOneActive)."""
 SUBSTITUTIONS_MAX = 1000
 """How often a refused call is replaced before it is tried again. A NameNode logs each refusal, but

@@ -278,12 +278,9 @@ class NameNodeProxy:
         self._route.prefer(index)
         self._findings += 1
 
-    def _ask_state(self, index: int) -> asyncio.Future[Any]:
+    def _ask_state(self, index: int, method: str, request: Message) -> asyncio.Future[Any]:
         return self._clients[index].send(
-            "getHAServiceState",
-            client_namenode.HAServiceStateRequestProto(),
-            deadline_ms=QUESTION_MS,
-            call_id=self.take_call_id(),
+            method, request, deadline_ms=QUESTION_MS, call_id=self.take_call_id()
         )
 
     def _has_no_other(self, error: HdfsdError) -> bool:

@@ -60,6 +60,8 @@ class ContentSummary:
     snapshot_file_count: int = 0
     snapshot_directory_count: int = 0
     erasure_coding: str = ""
+    missing_field: str = ""
+    """If an old server has sent no figures of snapshots, their name in wire.hadoop_versions."""
 
     @property
     def usage(self) -> QuotaUsage:

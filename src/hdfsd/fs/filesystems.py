@@ -71,7 +71,7 @@ from hdfsd.ports.http import HttpClient
 from hdfsd.ports.key_provider import KeyProvider
 from hdfsd.wire.hadoop_versions import too_old
 from hdfsd.wire.integers import int64, uint64
-from hdfsd.wire.messages import Message, acl, client_namenode, hdfs
+from hdfsd.wire.messages import Message, acl, client_namenode, erasure_coding, hdfs
 from hdfsd.wire.services import CLIENT_DATANODE_PROTOCOL, CLIENT_PROTOCOL
 
 __all__ = [
@@ -420,6 +420,11 @@ class HdfsFileSystem:
         return writer_of(self._call, datanodes, file, created, self._cipher_of)
 
     def _create(self, path: str, new: NewFile) -> client_namenode.CreateResponseProto:
+        if new.erasure_coding:
+            # Hadoop 2 would ignore the policy and create a replicated file, but refuses this call.
+            self._call(
+                "getErasureCodingCodecs", erasure_coding.GetErasureCodingCodecsRequestProto()
+            )
         request = create_request(path, new, self._datanodes.client_name, self._settings)
         for _ in create_attempts():
             with suppress(RetryStartFile):
@@ -534,6 +539,7 @@ class HdfsFileSystem:
     def content_summary(self, path: str) -> ContentSummary:
         request = client_namenode.GetContentSummaryRequestProto(path=path)
         summary = self._call("getContentSummary", request).summary
+        has_policy, has_snapshots = map(summary.HasField, ("erasureCodingPolicy", "snapshotLength"))
         return ContentSummary(
             length=summary.length,
             file_count=summary.fileCount,
@@ -545,7 +551,8 @@ class HdfsFileSystem:
             snapshot_space_consumed=summary.snapshotSpaceConsumed,
             snapshot_file_count=summary.snapshotFileCount,
             snapshot_directory_count=summary.snapshotDirectoryCount,
-            erasure_coding=summary.erasureCodingPolicy,
+            erasure_coding=summary.erasureCodingPolicy if has_policy else "Replicated",
+            missing_field="" if has_snapshots else "ContentSummaryProto.snapshotLength",
         )
 
     def quota_usage(self, path: str) -> QuotaUsage:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import replace
 from typing import Any, TypeVar
 
 from hdfsd.base import uris
+from hdfsd.base.errors import Unsupported
 from hdfsd.base.tokens import Token
 from hdfsd.config.http.webhdfs_client import WebHdfsClientSettings
 from hdfsd.config.protection.key_provider import KeyProviderSettings
@@ -80,7 +81,9 @@ class WebIssuer(_Issuer):
         settings = self._filesystems.settings
         if settings.ignores_namenode_kms:
             return settings.key_provider.uri
-        named = self._ask("GET", "GETSERVERDEFAULTS", _key_provider_in)
+        named = ""
+        with suppress(Unsupported):  # A NameNode without this operation announces no KMS.
+            named = self._ask("GET", "GETSERVERDEFAULTS", _key_provider_in)
         return named or settings.key_provider.uri
 
     def renew(self, token: Token) -> None:

@@ -292,9 +292,10 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
     ) -> Any:
         """Returns the bytes of the files in a tree, without replicas and snapshots."""
         if total and maxdepth is None:
-            with self._at(path) as (hdfs, path):
-                summary = hdfs.content_summary(path)
-            return summary.length - summary.snapshot_length
+            with self._at(path) as (hdfs, there):
+                summary = hdfs.content_summary(there)
+            if not summary.missing_field:
+                return summary.length - summary.snapshot_length
         self.info(path)
         found = self.find(path, maxdepth, withdirs, detail=True, **kwargs)
         sizes = {name: info["size"] for name, info in found.items()}

@@ -11,29 +11,31 @@ from hdfsd.wire.services import RECONFIGURATION_PROTOCOL, Method
 
 _ADDED = {
     "2.8": """evictWriters getBalancerBandwidth getQuotaUsage getStoragePolicy listOpenFiles
-        listReconfigurableProperties unsetStoragePolicy
+        listReconfigurableProperties unsetStoragePolicy GETSERVERDEFAULTS
         SafeModeActionProto.SAFEMODE_FORCE_EXIT ContentSummaryProto.snapshotLength""",
     "2.9": """getVolumeReport isRollingUpgrade ReconfigurationProtocolService
-        DatanodeReportTypeProto.IN_MAINTENANCE CachePoolInfoProto.defaultReplication""",
-    "2.10": "getHAServiceState getJournaledEdits msync transitionToObserver",
+        DatanodeReportTypeProto.IN_MAINTENANCE CachePoolInfoProto.defaultReplication
+        GETFILEBLOCKLOCATIONS GETTRASHROOT""",
+    "2.10": "getHAServiceState getJournaledEdits msync transitionToObserver GETQUOTAUSAGE",
     "3.0": """addErasureCodingPolicies disableErasureCodingPolicy enableErasureCodingPolicy
         getErasureCodingCodecs getErasureCodingPolicies getErasureCodingPolicy
         removeErasureCodingPolicy setErasureCodingPolicy unsetErasureCodingPolicy
-        getFsECBlockGroupStats getFsReplicatedBlockStats getSnapshotDiffReportListing
+        getFsECBlockGroupStats getFsReplicatedBlockStats
         listReencryptionStatus reencryptEncryptionZone
         cancelDiskBalancerPlan getDiskBalancerSetting queryDiskBalancerPlan submitDiskBalancerPlan
-        CreateRequestProto.ecPolicyName ListOpenFilesRequestProto.types
-        SaveNamespaceRequestProto.timeWindow""",
-    "3.1": """getLocatedFileInfo upgradeStatus BlockChecksumTypeProto.COMPOSITE_CRC
+        ListOpenFilesRequestProto.types SaveNamespaceRequestProto.timeWindow""",
+    "3.1": """getLocatedFileInfo getSnapshotDiffReportListing upgradeStatus
+        BlockChecksumTypeProto.COMPOSITE_CRC
         StorageTypeProto.PROVIDED TriggerBlockReportRequestProto.nnAddress""",
-    "3.2": "getNextSPSPath satisfyStoragePolicy",
-    "3.3": "getBatchedListing getECTopologyResultForPolicies getSlowDatanodeReport",
-    "3.4": "getEnclosingRoot getSnapshotListing StorageTypeProto.NVDIMM",
+    "3.2": "getECTopologyResultForPolicies getNextSPSPath satisfyStoragePolicy",
+    "3.3": "getBatchedListing getSlowDatanodeReport GETCONTENTSUMMARY.snapshotLength",
+    "3.4": "getEnclosingRoot getSnapshotListing StorageTypeProto.NVDIMM GETSTATUS",
 }
 SINCE: Mapping[str, str] = {
     name: series for series, names in _ADDED.items() for name in names.split()
 }
-"""The series by the name of a method, service, field or enum value in the .proto files."""
+"""The series by the name of a method, service, field or enum value in the .proto files, or of an
+operation of WebHDFS."""
 
 _REQUIRED_VALUES = {
     "setSafeMode": ("forceExit", "SafeModeActionProto.SAFEMODE_FORCE_EXIT"),
@@ -44,7 +46,17 @@ _REQUIRED_VALUES = {
 
 def too_old(subject: str, name: str) -> Unsupported:
     """Returns the error for a daemon that lacks `name` of SINCE. `subject` is the user's word."""
-    return Unsupported(f"{subject} needs Hadoop {SINCE[name]} or later, and the server is older")
+    # Hadoop 3.0 is older than 2.10, and lacks its additions.
+    series = "2.10, 3.1" if SINCE[name] == "2.10" else SINCE[name]
+    return Unsupported(f"{subject} needs Hadoop {series} or later, and the server is older")
+
+
+def explained_operation(operation: str, fault: RemoteFault) -> RemoteFault:
+    """Works like `explained` for an operation of WebHDFS."""
+    is_unknown = 'Invalid value for webhdfs parameter "op"' in fault.message
+    if is_unknown and operation in SINCE:
+        return too_old(f"the operation {operation} of WebHDFS", operation)
+    return fault
 
 
 def explained(method: Method, fault: RemoteFault) -> RemoteFault:

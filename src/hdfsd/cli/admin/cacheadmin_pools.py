@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 from functools import partial
 
@@ -29,6 +30,7 @@ from hdfsd.cli.common.daemon_calls import default_hdfs
 from hdfsd.cli.common.table_listing import TableListing
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.fs.modes import permission_text
+from hdfsd.wire.hadoop_versions import too_old
 from hdfsd.wire.integers import int32
 from hdfsd.wire.messages import client_namenode
 
@@ -69,6 +71,7 @@ def add_pool(filesystems: FileSystems, words: Words) -> None:
     end_of(line.arguments, f"[-addPool {POOL_OPTIONS}]", all_words=True)
     request = client_namenode.AddCachePoolRequestProto(info=info)
     change(default_hdfs(filesystems), "addCachePool", request)
+    _warn_of_ignored_replication(filesystems, info)
     print(f"Successfully added cache pool {info.poolName}.")
 
 
@@ -82,7 +85,17 @@ def modify_pool(filesystems: FileSystems, words: Words) -> None:
         raise Misuse("You must specify at least one attribute to change in the cache pool.")
     request = client_namenode.ModifyCachePoolRequestProto(info=info)
     change(default_hdfs(filesystems), "modifyCachePool", request)
+    _warn_of_ignored_replication(filesystems, info)
     print(f"Successfully modified cache pool {info.poolName}{changes}")
+
+
+def _warn_of_ignored_replication(
+    filesystems: FileSystems, sent: client_namenode.CachePoolInfoProto
+) -> None:
+    for pool in pools_of(default_hdfs(filesystems)) if sent.HasField("defaultReplication") else ():
+        if pool.info.poolName == sent.poolName and not pool.info.HasField("defaultReplication"):
+            why = too_old(DEFAULT_REPLICATION.name, "CachePoolInfoProto.defaultReplication").message
+            print(f"cacheadmin: {why}, so the option has no effect", file=sys.stderr)
 
 
 def _attributes(

@@ -14,6 +14,7 @@ from hdfsd.base.errors import UsageError
 from hdfsd.cli.common.paths_and_commands import Command, Item
 from hdfsd.cli.dfs.ls import size_text
 from hdfsd.fs.filesystems import QUOTA_TYPES, STORAGE_TYPES, ContentSummary, QuotaUsage
+from hdfsd.wire.hadoop_versions import too_old
 
 NONE, UNLIMITED = "none", "inf"
 BY_TYPE = Option("-t", Argument("<storage type>", optional=True))
@@ -71,6 +72,8 @@ class Count(Command):
         else:
             summary = filesystem.content_summary(path)
             text = self._counts(summary)
+        if summary and summary.missing_field and (self.with_snapshots or self.without_snapshots):
+            raise too_old("-s" if self.with_snapshots else "-x", summary.missing_field)
         if self.with_policy and summary is not None:
             policy = summary.erasure_coding
             text += _policy_column(policy if policy == "Replicated" else f"EC:{policy}")

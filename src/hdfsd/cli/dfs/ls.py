@@ -19,6 +19,7 @@ from hdfsd.cli.common.paths_and_commands import Command, Item, table_lines
 from hdfsd.fs.filesystems import Capacity, FileStatus, LocalFileSystem
 from hdfsd.fs.modes import permission_text
 from hdfsd.fs.view_filesystem import ViewFileSystem
+from hdfsd.wire.hadoop_versions import too_old
 
 ANY_PATHS = Argument("<path>", Source.PATHS, optional=True, repeated=True)
 
@@ -188,6 +189,8 @@ class Du(Command):
         summary = item.filesystem.content_summary(item.path)
         length, consumed = summary.length, summary.space_consumed
         if "x" in self.chosen:
+            if summary.missing_field:
+                raise too_old("-x", summary.missing_field)
             length -= summary.snapshot_length
             consumed -= summary.snapshot_space_consumed
         human = "h" in self.chosen

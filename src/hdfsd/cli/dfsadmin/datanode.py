@@ -13,8 +13,9 @@ from hdfsd.base.command_syntax import (
     Syntax,
     one_of,
 )
-from hdfsd.base.errors import HdfsdError, IOFault, SaslFailed, UsageError
+from hdfsd.base.errors import HdfsdError, IOFault, NoSuchMethod, SaslFailed, UsageError
 from hdfsd.base.java.formats import NotANumber, bytes_text, long_of
+from hdfsd.base.java.versions import is_older
 from hdfsd.cli.common.daemon_calls import (
     FAILED,
     Command,
@@ -24,6 +25,7 @@ from hdfsd.cli.common.daemon_calls import (
     exception_text,
 )
 from hdfsd.fs.filesystems import FileSystems
+from hdfsd.wire.hadoop_versions import SINCE, too_old
 from hdfsd.wire.messages import Message, client_datanode, client_namenode, hdfs
 from hdfsd.wire.services import CLIENT_DATANODE_PROTOCOL
 
@@ -61,7 +63,7 @@ def _reach(filesystems: FileSystems, address: str, method: str, request: Message
     """Calls a DataNode, and reports any failure with Hadoop's text "Datanode unreachable"."""
     try:
         return _call(filesystems, address, method, request)
-    except (UsageError, SaslFailed):
+    except (UsageError, SaslFailed, NoSuchMethod):
         raise
     except HdfsdError as error:
         raise IOFault(f"Datanode unreachable. {exception_text(error)}") from error
@@ -192,6 +194,9 @@ def run_trigger_report(filesystems: FileSystems, words: Sequence[str]) -> int | 
         print(f"Can't understand arguments: {' '.join(rest)}", file=sys.stderr)
         return 1
     try:
+        field = "TriggerBlockReportRequestProto.nnAddress"  # An older DataNode would ignore it.
+        if namenode and is_older(_info(filesystems, [address]).softwareVersion, SINCE[field]):
+            raise too_old(NAMENODE.name, field)
         _call(filesystems, address, "triggerBlockReport", request)
     except UsageError:
         raise

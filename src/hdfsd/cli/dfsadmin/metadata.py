@@ -26,6 +26,7 @@ from hdfsd.cli.common.daemon_calls import (
 from hdfsd.cli.common.paths_and_commands import absolute
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.io.java_addresses import java_address
+from hdfsd.wire.hadoop_versions import too_old
 from hdfsd.wire.messages import client_namenode
 
 SAVE_HELP = """Saves an image of the namespace. Hadoop's NameNode requires safe mode for it.
@@ -53,8 +54,11 @@ def run_save(filesystems: FileSystems, words: Sequence[str]) -> None:
         )
 
     def ask(address: Address) -> str:
-        saved = filesystem.call_namenode(address, "saveNamespace", request).saved
-        return "Save namespace successful" if saved else "No extra checkpoint has been made"
+        reply = filesystem.call_namenode(address, "saveNamespace", request)
+        if BEFORE_SHUTDOWN.name in words and not reply.HasField("saved"):
+            why = too_old(BEFORE_SHUTDOWN.name, "SaveNamespaceRequestProto.timeWindow").message
+            print(f"saveNamespace: {why}, so it has saved in any case", file=sys.stderr)
+        return "Save namespace successful" if reply.saved else "No extra checkpoint has been made"
 
     ask_each(filesystem, ask, failed="Save namespace failed")
 

@@ -17,7 +17,8 @@ from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.base.java.formats import LONG_MAX, NotANumber, long_of
 from hdfsd.cli.common.daemon_calls import FAILED, Command, must_be_hdfs
 from hdfsd.cli.common.paths_and_commands import expand, message_of
-from hdfsd.fs.filesystems import QUOTA_TYPES, STORAGE_TYPES, FileSystems
+from hdfsd.fs.filesystems import QUOTA_TYPES, STORAGE_TYPES, FileSystems, HdfsFileSystem
+from hdfsd.wire.hadoop_versions import SINCE, too_old
 from hdfsd.wire.integers import uint64
 from hdfsd.wire.messages import client_namenode, hdfs
 
@@ -107,6 +108,17 @@ def _request(
     return request
 
 
+def _require_storage_type(filesystem: HdfsFileSystem, kind: int) -> None:
+    """Raises Unsupported for a storage type that the NameNode does not know. It would ignore the
+    type, and change the quota of all space."""
+    name = hdfs.StorageTypeProto.Name(kind)
+    if (value := f"StorageTypeProto.{name}") in SINCE:
+        request = client_namenode.GetStoragePoliciesRequestProto()
+        policies = filesystem.call_active("getStoragePolicies", request).policies
+        if not any(kind in policy.creationPolicy.storageTypes for policy in policies):
+            raise too_old(f"the storage type {name}", value)
+
+
 def _set(
     filesystems: FileSystems,
     command: str,
@@ -119,7 +131,9 @@ def _set(
         try:
             for item in expand(filesystems, path):
                 request.path = item.path
-                must_be_hdfs(item.filesystem).call_active("setQuota", request)
+                filesystem = must_be_hdfs(item.filesystem)
+                _require_storage_type(filesystem, request.storageType)
+                filesystem.call_active("setQuota", request)
         except UsageError:
             raise
         except HdfsdError as error:

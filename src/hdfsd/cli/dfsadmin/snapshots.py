@@ -77,10 +77,12 @@ def _provision_trash(filesystems: FileSystems, words: Sequence[str]) -> None:
 def _provision(filesystem: HdfsFileSystem, path: str) -> str:
     """Creates the trash unless it is there, and returns its path
     (DistributedFileSystem.provisionSnapshotTrash)."""
-    request = client_namenode.GetFileInfoRequestProto(src=path)
-    flags = filesystem.call_active("getFileInfo", request).fs.flags
-    filesystem.status(path)
-    if not flags & hdfs.HdfsFileStatusProto.SNAPSHOT_ENABLED:
+    row = filesystem.row(path)
+    if row.HasField("flags"):
+        is_snapshottable = bool(row.flags & hdfs.HdfsFileStatusProto.SNAPSHOT_ENABLED)
+    else:  # Hadoop 2 sends no flags.
+        is_snapshottable = any(one.path == path for one in filesystem.snapshots.directories())
+    if not is_snapshottable:
         raise UsageError(f"{path} is not a snapshottable directory.")
     trash = f"{path.rstrip('/')}/{TRASH}"
     status = status_or_none(filesystem, trash)

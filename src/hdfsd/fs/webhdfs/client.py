@@ -26,6 +26,7 @@ from hdfsd.io.security.login import RealLogin, client_login
 from hdfsd.io.security.web_tls import ClientTls
 from hdfsd.security.spnego import without_secrets
 from hdfsd.security.tokens.encoding import HDFS_KIND, SWEBHDFS_KIND, WEBHDFS_KIND, to_url_string
+from hdfsd.wire.hadoop_versions import explained_operation
 
 T = TypeVar("T")
 Parameters = Mapping[str, object]
@@ -99,6 +100,8 @@ class WebHdfsClient:
                 with self._answered(request) as exchange:
                     body = b"".join(exchange.body())
                 break
+            except RemoteFault as fault:
+                self._recover(request, retries, explained_operation(operation, fault))
             except HdfsdError as error:
                 self._recover(request, retries, error)
         try:

@@ -5,9 +5,10 @@ from __future__ import annotations
 import functools
 import logging
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from hdfsd.base.errors import AccessControl, FileNotFound, IOFault
+from hdfsd.base.errors import AccessControl, FileNotFound, IOFault, Unsupported
 from hdfsd.client.acl_texts import AclEntry, acl_entry_text, parse_acl_spec
 from hdfsd.client.file_checksum import FileChecksum
 from hdfsd.client.file_reader import WHOLE, Span
@@ -155,19 +156,29 @@ class WebHdfsFileSystem:
         return True
 
     def block_hosts(self, path: str) -> list[int]:
-        return self._client.ask("GET", "GETFILEBLOCKLOCATIONS", path, replies.block_hosts)
+        with suppress(Unsupported):
+            return self._client.ask("GET", "GETFILEBLOCKLOCATIONS", path, replies.block_hosts)
+        return self._client.ask("GET", "GET_BLOCK_LOCATIONS", path, replies.located_block_hosts)
 
     def content_summary(self, path: str) -> ContentSummary:
         return self._client.ask("GET", "GETCONTENTSUMMARY", path, replies.content_summary)
 
     def quota_usage(self, path: str) -> QuotaUsage:
-        return self._client.ask("GET", "GETQUOTAUSAGE", path, replies.quota_usage)
+        with suppress(Unsupported):
+            return self._client.ask("GET", "GETQUOTAUSAGE", path, replies.quota_usage)
+        return self._client.ask("GET", "GETCONTENTSUMMARY", path, replies.summarized_quota_usage)
 
     def capacity(self) -> Capacity:
         return self._client.ask("GET", "GETSTATUS", "/", replies.capacity)
 
     def trash_interval_min(self) -> float:
-        return self._server_trash_interval_min or self._settings.trash_interval_min
+        try:
+            return self._server_trash_interval_min or self._settings.trash_interval_min
+        except Unsupported as error:
+            if not self._settings.trash_interval_min:  # The server may have a trash nevertheless.
+                error.add_note("hdfsd: set fs.trash.interval to use the trash, or add -skipTrash")
+                raise
+            return self._settings.trash_interval_min
 
     @functools.cached_property
     def _server_trash_interval_min(self) -> float:
@@ -176,7 +187,9 @@ class WebHdfsFileSystem:
         )
 
     def trash_root(self, path: str) -> str:
-        return self._client.ask("GET", "GETTRASHROOT", path, lambda reply: str(reply["Path"]))
+        with suppress(Unsupported):
+            return self._client.ask("GET", "GETTRASHROOT", path, lambda reply: str(reply["Path"]))
+        return f"{self.home}/.Trash"
 
 
 def _is_renamed(reply: Any) -> bool:

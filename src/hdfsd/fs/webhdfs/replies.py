@@ -72,7 +72,8 @@ def content_summary(reply: Any) -> ContentSummary:
         snapshot_space_consumed=int(row.get("snapshotSpaceConsumed", 0)),
         snapshot_file_count=int(row.get("snapshotFileCount", 0)),
         snapshot_directory_count=int(row.get("snapshotDirectoryCount", 0)),
-        erasure_coding=row.get("ecPolicy") or "",
+        erasure_coding=row.get("ecPolicy", "Replicated") or "",
+        missing_field="" if "snapshotLength" in row else "GETCONTENTSUMMARY.snapshotLength",
     )
 
 
@@ -88,6 +89,13 @@ def quota_usage(reply: Any) -> QuotaUsage:
     )
 
 
+def summarized_quota_usage(reply: Any) -> QuotaUsage:
+    """Reads the quotas and their usage from a content summary."""
+    row = reply["ContentSummary"]
+    count = int(row["fileCount"]) + int(row["directoryCount"])
+    return quota_usage({"QuotaUsage": {**row, "fileAndDirectoryCount": count}})
+
+
 def capacity(reply: Any) -> Capacity:
     row = reply["FsStatus"]
     return Capacity(int(row["capacity"]), int(row["used"]), int(row["remaining"]))
@@ -101,6 +109,10 @@ def checksum(reply: Any) -> FileChecksum:
 
 def block_hosts(reply: Any) -> list[int]:
     return [len(block["hosts"]) for block in reply["BlockLocations"]["BlockLocation"]]
+
+
+def located_block_hosts(reply: Any) -> list[int]:
+    return [len(block["locations"]) for block in reply["LocatedBlocks"]["locatedBlocks"]]
 
 
 def xattrs(reply: Any) -> list[xattr.XAttrProto]:

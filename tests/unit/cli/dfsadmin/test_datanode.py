@@ -64,10 +64,14 @@ def test_a_datanode_that_is_away(calls: DaemonCalls, capsys: Capture) -> None:
 
 
 def test_block_reports(calls: DaemonCalls, capsys: Capture) -> None:
+    calls.answers["getDatanodeInfo"] = d.GetDatanodeInfoResponseProto(
+        localInfo={"softwareVersion": "3.4.1"}
+    )
     assert main(["-triggerBlockReport", AT]) == 0
     assert main(["-triggerBlockReport", "-incremental", AT, "-namenode", "nn:8020"]) == 0
     assert [request for _, _, request in calls.asked] == [
         d.TriggerBlockReportRequestProto(incremental=False),
+        d.GetDatanodeInfoRequestProto(),
         d.TriggerBlockReportRequestProto(incremental=True, nnAddress="nn:8020"),
     ]
     assert capsys.readouterr().out.splitlines() == [
