@@ -70,14 +70,14 @@ def build(directory: Path) -> Stage:
             label = words[2] if words[1:] else "final"
             stage = stages[label] = Stage(directory / label)
             if not is_built:
-                _run("cp", "-aT", _base(directory, words[0]), stage.root)
+                _run("cp", "-aT", base_system(directory, words[0]), stage.root)
             if words[0].startswith("rust:"):
                 stage.environment["PATH"] = f"/run/rust/bin:{PATH}"
                 if not is_built:
-                    _step(stage, "apt-get install -y --no-install-recommends gcc libc6-dev")
+                    run_step(stage, "apt-get install -y --no-install-recommends gcc libc6-dev")
         elif name in ("RUN", "COPY"):
             if not is_built:
-                _step(stage, rest) if name == "RUN" else _copy(stage, words, stages)
+                run_step(stage, rest) if name == "RUN" else _copy(stage, words, stages)
         else:
             _set(stage, name, rest)
     (directory / "complete").touch()
@@ -100,7 +100,7 @@ def _set(stage: Stage, name: str, rest: str) -> None:
         assert (name, rest) == ("VOLUME", "/data"), "this test lacks the instruction"
 
 
-def _base(directory: Path, image: str) -> Path:
+def base_system(directory: Path, image: str) -> Path:
     assert "bookworm" in image
     base = directory / "base"
     if not base.exists():
@@ -108,7 +108,7 @@ def _base(directory: Path, image: str) -> Path:
     return base
 
 
-def _step(stage: Stage, script: str) -> None:
+def run_step(stage: Stage, script: str) -> None:
     trust = dict.fromkeys(("SSL_CERT_FILE", "PIP_CERT", "CARGO_HTTP_CAINFO"), "/run/ca.crt")
     variables = {**stage.environment, **trust, "HOME": "/root", "DEBIAN_FRONTEND": "noninteractive"}
     rust = _run("rustc", "--print", "sysroot").strip()
@@ -124,12 +124,12 @@ def _copy(stage: Stage, words: list[str], stages: Mapping[str, Stage]) -> None:
     if sources[0].startswith("--from="):
         _run("cp", "-aT", f"{stages[sources[0].partition('=')[2]].root}{sources[1]}", target)
     elif sources == ["."]:
-        shutil.copytree(ROOT, target, ignore=_ignored, symlinks=True, dirs_exist_ok=True)
+        shutil.copytree(ROOT, target, ignore=ignored_files, symlinks=True, dirs_exist_ok=True)
     else:
         _run("cp", *(ROOT / source for source in sources), target)
 
 
-def _ignored(directory: str, names: list[str]) -> list[str]:
+def ignored_files(directory: str, names: list[str]) -> list[str]:
     patterns = re.findall(r"^[^#\n].*", (ROOT / ".dockerignore").read_text(), re.MULTILINE)
     return [
         name

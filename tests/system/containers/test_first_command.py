@@ -1,0 +1,60 @@
+"""The README's first command works on a minimal Debian, which has neither make nor Python."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import subprocess
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.system.containers.image import ROOT, Stage, base_system, ignored_files, run_step
+
+pytestmark = pytest.mark.soak
+
+COMMAND = re.findall(r"```sh\n(.*?) +#", (ROOT / "README.md").read_text())[0]
+SUDO = "apt-get install -y sudo && echo 'ann ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/ann"
+
+
+@pytest.fixture(scope="module")
+def debian(
+    tmp_path_factory: pytest.TempPathFactory,
+    need_program: Callable[[str, str], object],
+    network_namespaces: None,
+) -> Iterator[Path]:
+    need_program("debootstrap", "debootstrap")
+    base = base_system(tmp_path_factory.mktemp("debian"), "bookworm")
+    yield base
+    shutil.rmtree(base)
+
+
+@pytest.fixture
+def machine(debian: Path, tmp_path: Path) -> Iterator[Stage]:
+    root = tmp_path / "root"
+    subprocess.run(["cp", "-aT", debian, root], check=True)
+    (root / "etc/hosts").write_text("127.0.0.1 localhost\n")
+    shutil.copytree(ROOT, root / "checkout", ignore=ignored_files, symlinks=True)
+    run_step(stage := Stage(root, directory="/checkout"), "useradd -m ann && chown -R ann .")
+    yield stage
+    shutil.rmtree(root)
+
+
+def lines_of_command(machine: Stage, user: str) -> list[str]:
+    run_step(machine, f"runuser -u {user} -- {COMMAND} > /said 2>&1; echo exit $? >> /said")
+    return (machine.root / "said").read_text().splitlines()
+
+
+def test_a_user_without_rights_is_told_all_packages_at_once(machine: Stage) -> None:
+    advice = "Install them with: apt-get install make python3 python3-venv"
+    assert lines_of_command(machine, "ann")[-2:] == [advice, "exit 1"]
+
+
+@pytest.mark.parametrize("user", ["ann", "root"])
+def test_the_demo_sets_up_everything(machine: Stage, user: str) -> None:
+    if user != "root":
+        run_step(machine, SUDO)
+    *_, last, code = lines = lines_of_command(machine, user)
+    assert code == "exit 0", "\n".join(lines)
+    assert last.startswith("The cluster is removed.")
