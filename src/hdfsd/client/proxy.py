@@ -27,6 +27,7 @@ from hdfsd.base.errors import (
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.client.observer_reads import ObserverRead, Observers, ReadAction
+from hdfsd.client.older_calls import ACTIVE_PROBE
 from hdfsd.client.route import FailoverRoute, HedgedRoute, NameNodeRoute
 from hdfsd.client.silence.namenode_watch import NameNodeWatch
 from hdfsd.config.configuration import Configuration
@@ -136,7 +137,13 @@ class NameNodeProxy:
         self._call_ids = itertools.count()
         self._watch: NameNodeWatch | None = None
         if silence_ms and protocol == CLIENT_PROTOCOL:
-            self._watch = NameNodeWatch(self._clients, silence_ms, self._ask_state, self._on_active)
+            self._watch = NameNodeWatch(
+                self._clients,
+                silence_ms,
+                self._ask_state,
+                self._on_active,
+                partial(self._ask, *ACTIVE_PROBE),
+            )
         self._findings = 0
         """How often the watch has found an active NameNode."""
 
@@ -278,7 +285,10 @@ class NameNodeProxy:
         self._route.prefer(index)
         self._findings += 1
 
-    def _ask_state(self, index: int, method: str, request: Message) -> asyncio.Future[Any]:
+    def _ask_state(self, index: int) -> asyncio.Future[Any]:
+        return self._ask("getHAServiceState", client_namenode.HAServiceStateRequestProto(), index)
+
+    def _ask(self, method: str, request: Message, index: int) -> asyncio.Future[Any]:
         return self._clients[index].send(
             method, request, deadline_ms=QUESTION_MS, call_id=self.take_call_id()
         )

@@ -12,10 +12,11 @@ from hdfsd.wire.services import RECONFIGURATION_PROTOCOL, Method
 _ADDED = {
     "2.8": """evictWriters getBalancerBandwidth getQuotaUsage getStoragePolicy listOpenFiles
         listReconfigurableProperties unsetStoragePolicy GETSERVERDEFAULTS
-        SafeModeActionProto.SAFEMODE_FORCE_EXIT ContentSummaryProto.snapshotLength""",
+        SafeModeActionProto.SAFEMODE_FORCE_EXIT ContentSummaryProto.snapshotLength
+        fsck-replicaDetails fsck-upgradedomains""",
     "2.9": """getVolumeReport isRollingUpgrade ReconfigurationProtocolService
         DatanodeReportTypeProto.IN_MAINTENANCE CachePoolInfoProto.defaultReplication
-        GETFILEBLOCKLOCATIONS GETTRASHROOT""",
+        GETFILEBLOCKLOCATIONS GETTRASHROOT fsck-maintenance""",
     "2.10": "getHAServiceState getJournaledEdits msync transitionToObserver GETQUOTAUSAGE",
     "3.0": """addErasureCodingPolicies disableErasureCodingPolicy enableErasureCodingPolicy
         getErasureCodingCodecs getErasureCodingPolicies getErasureCodingPolicy
@@ -28,14 +29,15 @@ _ADDED = {
         BlockChecksumTypeProto.COMPOSITE_CRC
         StorageTypeProto.PROVIDED TriggerBlockReportRequestProto.nnAddress""",
     "3.2": "getECTopologyResultForPolicies getNextSPSPath satisfyStoragePolicy",
-    "3.3": "getBatchedListing getSlowDatanodeReport GETCONTENTSUMMARY.snapshotLength",
+    "3.3": """getBatchedListing getSlowDatanodeReport GETCONTENTSUMMARY.snapshotLength
+        fsck-replicate""",
     "3.4": "getEnclosingRoot getSnapshotListing StorageTypeProto.NVDIMM GETSTATUS",
 }
 SINCE: Mapping[str, str] = {
     name: series for series, names in _ADDED.items() for name in names.split()
 }
 """The series by the name of a method, service, field or enum value in the .proto files, or of an
-operation of WebHDFS."""
+operation of WebHDFS or an option of fsck."""
 
 _REQUIRED_VALUES = {
     "setSafeMode": ("forceExit", "SafeModeActionProto.SAFEMODE_FORCE_EXIT"),

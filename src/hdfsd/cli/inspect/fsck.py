@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import codecs
+import json
 import re
 import sys
 from collections.abc import AsyncIterator, Sequence
-from urllib.parse import quote
+from contextlib import suppress
+from urllib.parse import quote, urljoin
 
 from hdfsd.base.command_syntax import HELP
 from hdfsd.base.errors import REFUSED_LOGINS, FileNotFound, HdfsdError, IOFault, UsageError
+from hdfsd.base.java.versions import is_older
 from hdfsd.cli.common.daemon_calls import http_address
 from hdfsd.cli.common.generic_usage import GENERIC_USAGE
 from hdfsd.cli.common.paths_and_commands import absolute, resolved
@@ -28,6 +31,7 @@ from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem, NotFound
 from hdfsd.io.security.login import client_login
 from hdfsd.io.site import configuration_of
 from hdfsd.ports.http import HttpClient
+from hdfsd.wire.hadoop_versions import SINCE, too_old
 
 HTTP_OK = 200
 _WITH_STAMP = re.compile(r"blk_-?\d+_\d+")
@@ -69,7 +73,7 @@ def main(arguments: Sequence[str]) -> int:
         conf.get_duration_ms("dfs.client.fsck.connect.timeout"),
         conf.get_duration_ms("dfs.client.fsck.read.timeout"),
     )
-    return asyncio.run(_ask(conf, url, timeouts_ms, request))
+    return asyncio.run(_ask(conf, url, timeouts_ms, request, words))
 
 
 def _misused() -> int:
@@ -100,13 +104,19 @@ def _url(filesystems: FileSystems, request: FsckRequest) -> str | None:
 
 
 async def _ask(
-    conf: Configuration, url: str, timeouts_ms: tuple[int, int], request: FsckRequest
+    conf: Configuration,
+    url: str,
+    timeouts_ms: tuple[int, int],
+    request: FsckRequest,
+    words: Sequence[str],
 ) -> int:
     # The HTTP library would slow down the answer to wrong options.
     from hdfsd.io.http.server_and_client import http_client_of
 
     client = http_client_of(conf)
     try:
+        if newer := [word for word in words if f"fsck{word}" in SINCE]:
+            await _warn_of_ignored(client, url, timeouts_ms, newer)
         if request.lists_corrupt_blocks:
             return await _list_corrupt_blocks(client, url, timeouts_ms, request.path)
         last = "is CORRUPT"  # Hadoop treats an empty report as corrupt.
@@ -116,6 +126,20 @@ async def _ask(
         return exit_code(last)
     finally:
         await client.close()
+
+
+async def _warn_of_ignored(
+    client: HttpClient, url: str, timeouts_ms: tuple[int, int], options: Sequence[str]
+) -> None:
+    """Names the options that the NameNode is too old for, if its /jmx shows its version."""
+    page = urljoin(url, "/jmx?get=Hadoop:service=NameNode,name=NameNodeInfo::SoftwareVersion")
+    with suppress(HdfsdError, LookupError, ValueError):
+        text = "".join([line async for part in _lines(client, page, timeouts_ms) for line in part])
+        version = json.loads(text)["beans"][0]["SoftwareVersion"]
+        for option in options:
+            if is_older(version, SINCE[name := f"fsck{option}"]):
+                why = too_old(option, name).message
+                print(f"fsck: {why}, so the option has no effect", file=sys.stderr)
 
 
 async def _list_corrupt_blocks(

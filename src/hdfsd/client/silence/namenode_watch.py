@@ -13,19 +13,14 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from hdfsd.base.errors import NoSuchMethod
-from hdfsd.client.older_calls import ACTIVE_PROBE
 from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.messages import Message, client_namenode, ha_service
+from hdfsd.wire.messages import ha_service
 
 ROUNDS_PER_TIMEOUT = 8
 LATE_ROUNDS = 2
 """A reply is late after this many rounds, and its NameNode is left after as many silent ones."""
 RESTING_ROUNDS = 4
 """The pause after a NameNode has shown that it is alive."""
-_STATE_QUESTION: tuple[str, Message] = (
-    "getHAServiceState",
-    client_namenode.HAServiceStateRequestProto(),
-)
 
 
 class NameNodeWatch:
@@ -36,14 +31,17 @@ class NameNodeWatch:
         self,
         clients: Sequence[RpcClient],
         silence_ms: int,
-        ask_state: Callable[[int, str, Message], asyncio.Future[Any]],
+        ask_state: Callable[[int], asyncio.Future[Any]],
         on_active: Callable[[int], None],
+        probe: Callable[[int], asyncio.Future[Any]] | None = None,
     ) -> None:
-        """`ask_state` sends a call to the NameNode with an index. `on_active` gets the
-        index of one that was found to be active."""
+        """`ask_state` sends getHAServiceState to the NameNode with an index. `on_active` gets the
+        index of one that was found to be active. `probe` sends a call that a standby refuses, to a
+        NameNode that is too old for `ask_state`."""
         self._clients = clients
         self._round_s = silence_ms / 1000 / ROUNDS_PER_TIMEOUT
         self._ask_state = ask_state
+        self._probe = probe or ask_state
         self._on_active = on_active
         self._late: dict[int, list[asyncio.Future[Any]]] = {}
         self._tasks: dict[int, asyncio.Task[None]] = {}
@@ -101,8 +99,7 @@ class NameNodeWatch:
         last = self._questions.get(index)
         if last is None or last.done():
             is_old = last and not last.cancelled() and isinstance(last.exception(), NoSuchMethod)
-            method, request = ACTIVE_PROBE if is_old else _STATE_QUESTION
-            self._questions[index] = self._ask_state(index, method, request)
+            self._questions[index] = self._probe(index) if is_old else self._ask_state(index)
             self._questions[index].add_done_callback(_says_active)  # This retrieves its error.
         return self._questions[index]
 
@@ -114,7 +111,7 @@ class NameNodeWatch:
 
 def _says_active(question: asyncio.Future[Any]) -> bool:
     is_answered = question.done() and not question.cancelled() and question.exception() is None
-    # The reply to ACTIVE_PROBE has no state, because only an active NameNode sends it.
+    # The reply to a probe has no state, because only an active NameNode sends it.
     return (
         is_answered and getattr(question.result(), "state", ha_service.ACTIVE) == ha_service.ACTIVE
     )

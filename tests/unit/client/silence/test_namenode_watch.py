@@ -7,7 +7,7 @@ from collections.abc import Awaitable
 
 import pytest
 
-from hdfsd.base.errors import DeadlineExceeded
+from hdfsd.base.errors import DeadlineExceeded, NoSuchMethod
 from hdfsd.config.proxy_providers import ProxyProvider, Search
 from hdfsd.rpc.client import ClientLimits, RpcClient
 from hdfsd.rpc.retry import Backoff
@@ -18,6 +18,7 @@ from tests.support.fakes.scripted_namenodes import (
     OBSERVER,
     STANDBY,
     Scenario,
+    ScriptedNameNode,
     Stage,
     later,
     play,
@@ -62,6 +63,22 @@ def test_a_new_client_does_not_wait_for_a_lost_machine(search: Search) -> None:
         assert await seconds_for(stage.proxy.call("getFileInfo", LOOK)) < 0.1
 
     watched((STANDBY, ACTIVE, OBSERVER), scenario, search)
+
+
+def test_a_call_follows_the_takeover_of_an_old_namenode(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def refuse(self: ScriptedNameNode, request: object, call: object) -> None:
+        raise NoSuchMethod("Unknown method getHAServiceState")
+
+    async def scenario(stage: Stage) -> None:
+        await stage.proxy.call("getFileInfo", LOOK)
+        stage.nodes[0].machine.power_off()
+        call = later(stage.proxy.call("delete", DELETE))
+        await asyncio.sleep(5)
+        stage.nodes[2].role = ACTIVE
+        assert await seconds_for(call) < 1
+
+    monkeypatch.setattr(ScriptedNameNode, "get_ha_service_state", refuse)
+    watched((ACTIVE, STANDBY, STANDBY), scenario)
 
 
 async def make_a_long_call(stage: Stage) -> None:
