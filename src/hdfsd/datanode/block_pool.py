@@ -231,7 +231,8 @@ class BlockPool:
     def _check(self, volume: Volume) -> None:
         volume.timer_of = self._shared.latencies.timer_of
         volume.hadoop_cache_root = self._shared.settings.hadoop_cache_root or ""
-        volume.saved_list_expiry_ms = self._shared.settings.volumes.saved_list_expiry_ms
+        if self._shared.settings.directory_scan_interval_ms:  # A scan must verify the list.
+            volume.saved_list_expiry_ms = self._shared.settings.volumes.saved_list_expiry_ms
         self._checker.watch(volume)
 
     def scan_counts(self) -> ScanCounts:

@@ -10,7 +10,7 @@ from __future__ import annotations
 import logging
 import os
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from hdfsd.datanode.disk.writeback import sync_file_system
 from hdfsd.datanode.replicas import layout
@@ -18,6 +18,18 @@ from hdfsd.datanode.replicas.saved_list import SavedList
 from hdfsd.storage.directory_sync import sync_directory
 
 log = logging.getLogger(__name__)
+
+
+def are_unchanged(directories: Iterable[str], saved: SavedList) -> bool:
+    """Returns whether no directory has gained or lost a file since the list was saved.
+
+    This reads each directory's inode. Without it, a replica that was removed during the stop would
+    be reported, and could justify the deletion of the last real one (P5).
+    """
+    try:
+        return all(os.stat(one).st_ctime_ns // 1_000_000 <= saved.saved_ms for one in directories)
+    except OSError:
+        return False
 
 
 class ListFile:

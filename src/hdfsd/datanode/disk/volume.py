@@ -20,7 +20,7 @@ from hdfsd.base.errors import CorruptData, StorageError
 from hdfsd.base.ids import DATANODE_LAYOUT_VERSION, BlockId, NamespaceInfo
 from hdfsd.config.replicas.space import NO_RESERVE, Reserve
 from hdfsd.datanode.disk.disk_calls import DiskCalls
-from hdfsd.datanode.disk.list_file import ListFile
+from hdfsd.datanode.disk.list_file import ListFile, are_unchanged
 from hdfsd.datanode.disk.pool_upgrade import PoolUpgrade, unshare
 from hdfsd.datanode.disk.replica_files import ReplicaFiles, blocks_in
 from hdfsd.datanode.disk.replica_loader import load_finalized, load_replica, replicas_in
@@ -356,8 +356,8 @@ class Volume:
         return None if files is None else self._watched(files, replica)
 
     def read_again(self, replica: Replica) -> Replica:
-        """Reads a corrupt replica again and returns its new state. `corrupt` is empty if all of it
-        could be read."""
+        """Reads a corrupt or unverified replica in full, and returns its new state. `corrupt` is
+        empty if all of it could be read."""
         if replica.state is ReplicaState.FINALIZED:
             return replace(replica, corrupt=self._fault_of(replica))
         directory = self.directory_of(replica.block_id, replica.state)
@@ -598,7 +598,7 @@ class Volume:
 
     def _load_finalized(self, moved: Sequence[BlockId]) -> ReplicaListing:
         saved, self._saved = self._saved, None
-        if saved is None:
+        if saved is None or not are_unchanged(self.finalized_directories(), saved):
             every = self.finalized_directories()
             return load_finalized(self.path, every, self.storage_id, self.unlisted)
         log.info("%s: using the list of replicas that was saved at the last stop", self.path)

@@ -11,7 +11,7 @@ import zlib
 from array import array
 from collections import defaultdict
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from hdfsd.base.ids import BlockId
 from hdfsd.datanode.replicas.columns import ReplicaColumns, ReplicaListing, fits_columns
@@ -30,6 +30,8 @@ class SavedList:
     """The replicas by `directory_key`."""
     doubtful: set[int]
     """The keys of the other directories with replicas, which a start must read from the disk."""
+    saved_ms: int = field(default=0, compare=False)
+    """The time at which a decoded list was saved."""
 
     @classmethod
     def of(cls, listing: ReplicaListing, unsettled: Iterable[BlockId]) -> SavedList:
@@ -47,7 +49,7 @@ class SavedList:
         return cls(columns, set()).doubting(doubts)
 
     def doubting(self, block_ids: Iterable[BlockId]) -> SavedList:
-        """Returns a list that leaves the directories of these blocks to the disk too."""
+        """Returns a list without these blocks' directories, which a start must read instead."""
         keys = self.doubtful.union(map(directory_key, block_ids))
         return SavedList({k: one for k, one in self.columns.items() if one and k not in keys}, keys)
 
@@ -72,7 +74,7 @@ class SavedList:
         if saved_ms not in times_ms:
             raise ValueError("it has expired (dfs.datanode.replica.cache.expiry.time)")
         numbers = array("q", body[_HEADER.size :])
-        found = cls({}, set(numbers[:at]))
+        found = cls({}, set(numbers[:at]), saved_ms)
         while at < len(numbers):
             count = numbers[at]
             starts = range(at + 1, at + 1 + 3 * count, count)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import shutil
+import time
 from typing import Any
 
 import pytest
@@ -13,6 +14,7 @@ from hdfsd.datanode.disk import list_file
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.upkeep import directory_scanner, list_saver
 from hdfsd.datanode.upkeep.list_saver import save_lists
+from tests.support.waiting import wait_for
 
 DATA = bytes(range(256)) * 5
 HOUR_MS = 3_600_000
@@ -75,11 +77,22 @@ def test_a_corrupt_replica_is_examined_again(lab: Any, node: Any) -> None:
     assert node.store.find(1).corrupt
 
 
-def test_an_early_scan_finds_changes_by_hand(
+def test_a_replica_that_was_removed_during_the_stop_is_not_reported(lab: Any, node: Any) -> None:
+    save_lists([node.store], 1)
+    probe, later_ns = node.root / "probe", time.time_ns() + 1_000_000
+    wait_for(
+        "the disk's clock moves on", lambda: probe.touch() or probe.stat().st_ctime_ns > later_ns
+    )
+    node.files("**/blk_1")[0].unlink()
+    (listing,) = restart(lab, node).store.replicas_by_storage().values()
+    assert [replica.block_id for replica in listing] == [256]
+
+
+def test_an_early_scan_finds_what_the_list_has_wrong(
     lab: Any, node: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    save_lists([node.store], 1)
     node.files("**/blk_1")[0].unlink()
+    save_lists([node.store], 1)
     node = restart(lab, node)
     monkeypatch.setattr(directory_scanner, "SAVED_LIST_CHECK_MS", 0)
     scanner = directory_scanner.DirectoryScanner(node.store, interval_ms=HOUR_MS)
