@@ -34,8 +34,9 @@ class Deletions:
         self._listener = listener
 
     async def order(self, blocks: Sequence[Block]) -> None:
-        """Dooms the replicas before its first pause, and then waits for their deletion, except on
-        volumes that hang. The deletions continue if the caller is cancelled."""
+        """Marks the replicas before the first `await`, so that no later full report lists them.
+        Then waits for their deletion, except on volumes that hang. The deletions continue if the
+        caller is cancelled."""
         shares: dict[Volume, list[Block]] = {}
         replicas, loop = self._replicas, asyncio.get_running_loop()
         with replicas.lock:
@@ -75,7 +76,7 @@ class Deletions:
 
     def _delete(self, block: Block) -> None:
         replicas = self._replicas
-        self._open.stop_writer(block.block_id)
+        self._open.stop_writer(block.block_id, only_if=lambda: self._is_queued(block))
         with replicas.lock:
             current = replicas.get(block.block_id)
             if current is None or not self._is_queued(block):

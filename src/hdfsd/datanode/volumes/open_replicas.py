@@ -137,7 +137,8 @@ class OpenReplicas:
     ) -> None:
         """Starts without open replicas. With `sync_on_close`, every finished replica is made
         durable, whether or not its writer requested that. `reserve_memory` returns a RAM_DISK
-        volume with the space reserved, or None. `make_room` precedes each new replica."""
+        volume with the space reserved, or None. `make_room` deletes a block's old replica at once
+        if its deletion is waiting."""
         self._make_room = make_room
         self._reserve_memory = reserve_memory
         self._replicas = replicas
@@ -201,15 +202,23 @@ class OpenReplicas:
         if self.must_leave(writer):
             raise volume.calls.refusal()
 
-    def stop_writer(self, block_id: BlockId, new_stamp: GenStamp | None = None) -> None:
+    def stop_writer(
+        self,
+        block_id: BlockId,
+        new_stamp: GenStamp | None = None,
+        *,
+        only_if: Callable[[], bool] = lambda: True,
+    ) -> None:
         """Waits until the writer of a replica has ended, if there is one. Raises IOFault.
 
         A writer whose stamp is above `new_stamp` continues. The network may deliver a request of an
         abandoned pipeline after its successor has started, and that request will be refused.
+        `only_if` is asked under the lock, so its answer concerns the writer that was found.
         """
         with self._lock:
-            opened = self.get(block_id)
-        if opened is None or (new_stamp is not None and opened.replica.gen_stamp > new_stamp):
+            if (opened := self.get(block_id)) is None or not only_if():
+                return
+        if new_stamp is not None and opened.replica.gen_stamp > new_stamp:
             return
         if not opened.writer.stop():
             raise IOFault(

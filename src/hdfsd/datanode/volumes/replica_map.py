@@ -38,7 +38,8 @@ _USUAL_CHECKSUM = ChunkChecksum()
 
 
 class ReplicaMap:
-    """The replicas by block id. Callers must hold `lock`, except for the first methods."""
+    """The replicas by block id. The methods above the comment "called with the lock held" take
+    `lock` themselves, and callers must hold it for all others."""
 
     def __init__(
         self, listener: ReplicaListener, activity: Activity | None = None, sizes: Sizes = ORDINARY
@@ -310,8 +311,8 @@ class ReplicaMap:
 
     def remove(self, replica: Replica, *, trash: bool = False) -> list[str]:
         """Removes a replica and moves its files out of the way. Returns their paths for
-        `delete_files`, which needs no lock. `trash` is for a NameNode's order: a rolling upgrade may
-        keep the files, and otherwise they are deleted at once, because no writer waits."""
+        `delete_files`, which needs no lock. `trash` is for a NameNode's order: a rolling upgrade
+        may keep the files, and otherwise they are deleted at once, because no writer waits."""
         volume = self.volume_of(replica)
         moved: list[str] = []
         with self.at_disk(replica.block_id, volume), volume.reporting_errors(replica.block_id):
