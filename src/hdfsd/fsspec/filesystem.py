@@ -120,6 +120,8 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
                 None if conf_dir is None else os.fspath(conf_dir)
             ).with_overrides({key: str(value) for key, value in values.items()}, "settings")
             self._settings = ClientSettings.from_configuration(self._conf)
+            if host == "default" and not port:  # pyarrow names fs.defaultFS in this way.
+                host = port = None
             named = host, port, self._settings.default_fs
             mounted = locations.table_of(self._conf, *named)
             self._authority, table = mounted or (locations.authority_of(*named), None)
@@ -469,7 +471,7 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def _reader(self, path: str, /, **options: Any) -> ReadFile:
         ranges, clusters = self._ranges(path), self._clusters
         file = ReadFile(self, path, ranges.length, partial(self._read, path, ranges), **options)
-        if file.cache.name == ReadAhead.name:
+        if "cache_type" not in options:
             size = file.blocksize
             least = REQUEST_BYTES_MIN if size == ReadFile.DEFAULT_BLOCK_SIZE else size
             file.cache = ReadAhead(

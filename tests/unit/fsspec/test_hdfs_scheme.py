@@ -5,6 +5,8 @@ from __future__ import annotations
 import subprocess
 import sys
 
+from hdfsd.fsspec import HdfsdFileSystem
+
 PROGRAM = """
 import pickle, fsspec
 from hdfsd.fsspec import HdfsdFileSystem, register_hdfs
@@ -17,6 +19,11 @@ for scheme in "hdfs", "hdfsd":
     assert isinstance(fs, HdfsdFileSystem)
     print(fs.user, pickle.loads(pickle.dumps(fs)).unstrip_protocol(path))
 """
+
+
+def test_pyarrows_name_for_the_default_file_system() -> None:
+    with HdfsdFileSystem("default", 0, settings={"fs.defaultFS": "hdfs://127.0.0.1:1"}) as fs:
+        assert fs.unstrip_protocol("/a") == "hdfsd://127.0.0.1:1/a"
 
 
 def test_only_the_call_replaces_pyarrow_and_urls_keep_their_scheme() -> None:
