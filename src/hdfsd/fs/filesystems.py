@@ -260,8 +260,8 @@ class HdfsFileSystem:
         located: bool = False,
     ) -> Iterator[T]:
         """Yields what `describe` makes of the HdfsFileStatusProto and the path of each child.
-        `decode` may do the same for the bytes of a whole page, after the prefix of its paths. It
-        also returns the last name and the number of remaining children."""
+        `decode(prefix, reply)` may do the same for a whole page. It returns the entries, the last
+        name and the number of remaining children, or None to decline."""
         start_after, prefix = b"", f"{path.rstrip('/')}/"
         for _ in range(LISTING_PAGES_MAX):
             request = client_namenode.GetListingRequestProto(

@@ -36,7 +36,7 @@ Mask = NDArray[np.bool_]
 Keys = Collection[int] | PagedDict[Any]
 
 _KEYS_MAX = 1 << 16
-"""The most possible combinations for which `by_rule` uses a table without sorting them first."""
+"""Up to this many possible combinations, `by_rule` indexes a table. With more, it sorts them."""
 
 
 def take(column: array[int] | bytearray, rows: Numbers) -> NDArray[Any]:

@@ -107,7 +107,8 @@ class Worth(NamedTuple):
     keeps_needed_rack: bool
     keeps_domain: bool
     keeps_rack: bool
-    """This reason only breaks ties, so storage types, silence and moves take precedence."""
+    """This reason only breaks ties. An unwanted storage type, a silent DataNode or the source of a
+    move decides first."""
 
 
 def worth_of(replication: int, used_racks: int, in_rack: int, in_domain: int) -> Worth:

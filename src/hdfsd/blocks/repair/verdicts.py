@@ -254,6 +254,6 @@ def different(matrix: Numbers) -> Numbers:
 
 
 def count_true(matrix: Mask) -> Numbers:
-    """Counts the true values in each column. A narrow sum is several times faster."""
+    """Counts the true values in each column. Summing in 16 bits is much faster than in 64."""
     counts: Numbers = matrix.sum(0, np.int16)
     return counts

@@ -6,7 +6,9 @@ leaves everything else to `receiver`, which defines the behaviour.
 
 A pipeline's run publishes the replica's lengths before each acknowledgement, so readers see all
 acknowledged bytes. Used space and new bandwidth limits may lag by one run, which lasts at most 250
-ms, or 4 s among many transfers. Once a writer has sent 8 MiB of a run without a pause or a flush,
+ms, or 4 s if at least 16 connections were open when this one began.
+
+Once a writer has sent 8 MiB of a run without a pause or a flush,
 the node waits up to 2 ms for 512 KiB, and then writes, forwards and acknowledges them together.
 Daemons with injected faults make no such runs.
 
