@@ -164,7 +164,7 @@ def test_a_planted_bug_of_suspicion_is_found(
     [
         (bugs.verify_only_the_last_chunk, POWER, "R1 at"),
         (bugs.offer_a_replica_without_verifying_it, ("flipped bit",), "R1 at"),
-        (bugs.take_a_damaged_replica_for_torn, (SPOIL_OPEN_REPLICAS,), LOST),
+        (bugs.take_a_damaged_replica_for_torn, (SPOIL_OPEN_REPLICAS, "kill all datanodes"), LOST),
         (bugs.take_a_torn_replica_for_damaged, POWER, "P12: .* (still open|UNDER_)"),
         (bugs.ignore_sync_on_close, POWER, LOST),
         (bugs.leave_no_trace_of_a_new_block, (BLACKOUT,), LOST),
