@@ -135,8 +135,8 @@ def test_each_tool_works_or_names_its_version(
         "web": f"webhdfs://{old.at('nn', 'http')}",
         "work": tmp_path,
     }
-    # Maven gives 2.7.7 an httpclient that is too old for its WebHDFS.
-    for line, part in (*WORKING, *(() if version == "2.7.7" else THROUGH_WEBHDFS)):
+    # The libraries that Maven chooses for Hadoop 2 conflict, and break its WebHDFS.
+    for line, part in (*WORKING, *(() if is_older(version, "3") else THROUGH_WEBHDFS)):
         assert part in must(old, line.format(**names)), line
     for line, since in NEEDING:
         done = run_hdfsd("--config", str(old.conf), *line.format(**names).split())
@@ -158,6 +158,9 @@ def test_the_tools_find_the_second_namenode_and_read_the_journal(tmp_path: Path)
         assert "is HEALTHY" in must(cluster, "fsck /")
         assert "/gone" in must(cluster, f"backup create {tmp_path}/backup")
         must(cluster, "usage")
-        diagnosis = run_hdfsd("--config", str(cluster.conf), "doctor").stdout.decode()
+        diagnosis = run_hdfsd(
+            "--config", str(cluster.conf), "doctor", "--timeout", "60"
+        ).stdout.decode()
         assert "2 NameNodes" in diagnosis
         assert "or later" not in diagnosis
+        assert "[namenode-" not in diagnosis

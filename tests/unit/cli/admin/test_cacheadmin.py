@@ -133,6 +133,7 @@ def test_a_pool_is_added(calls: DaemonCalls, capsys: Capture) -> None:
 
 
 def test_the_changes_of_a_pool_are_listed_as_by_hadoop(calls: DaemonCalls, capsys: Capture) -> None:
+    calls.answers["listCachePools"] = c.ListCachePoolsResponseProto(hasMore=False)
     assert run("-modifyPool p -owner o -mode 750 -limit unlimited -maxTtl 1m") == 0
     assert run("-modifyPool p -group g -defaultReplication 2 -maxTtl never") == 0
     assert run("-removePool p") == 0

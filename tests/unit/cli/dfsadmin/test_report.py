@@ -18,6 +18,7 @@ c = client_namenode
 def node(number: int, **more: object) -> hdfs.DatanodeInfoProto:
     values = {"capacity": 4096, "dfsUsed": 1024, "remaining": 2048, "numBlocks": 6} | more
     return hdfs.DatanodeInfoProto(
+        lastBlockReportTime=0,
         id=hdfs.DatanodeIDProto(
             ipAddr="127.0.0.1",
             hostName=f"h{number}",
