@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from hdfsd.base.errors import RemoteFault, StorageError
-from hdfsd.base.ids import DATANODE_LAYOUT_VERSION, NamespaceInfo
+from hdfsd.base.ids import DATANODE_LAYOUT_VERSION, NAMENODE_LAYOUT_VERSION, NamespaceInfo
 from hdfsd.datanode.disk.restart_markers import move_markers
 from hdfsd.datanode.disk.trash import Trash
 from hdfsd.datanode.disk.volume_identity import PoolVersion, mark_pool
@@ -69,12 +69,23 @@ class PoolUpgrade:
         found = PoolVersion.read(self._path(CURRENT))
         if found is None:
             return
-        if found.layout_version != DATANODE_LAYOUT_VERSION:
+        joins_upgrade = not rollback and self._joins_upgrade_of_older_hadoop(namespace)
+        if found.layout_version != DATANODE_LAYOUT_VERSION or joins_upgrade:
             # Replicas in the trash belong to the state that `previous` keeps.
             Trash(self.pool).restore()
         elif found.ctime_ms == namespace.storage.ctime_ms:
             return
         self._upgrade(namespace, found)
+
+    def _joins_upgrade_of_older_hadoop(self, namespace: NamespaceInfo) -> bool:
+        """Returns whether this is the first start in a rolling upgrade that only an older Hadoop
+        can roll back. The trash is not enough then: that Hadoop would find new generation stamps
+        on the replicas of appended and open files, and could neither read nor close these files."""
+        return (
+            namespace.storage.layout_version > NAMENODE_LAYOUT_VERSION
+            and os.path.exists(self._path(layout.ROLLING_UPGRADE_MARKER))
+            and not os.path.isdir(self._path(PREVIOUS))
+        )
 
     def repair(self) -> None:
         """Finishes or undoes what a crash interrupted. Raises StorageError."""

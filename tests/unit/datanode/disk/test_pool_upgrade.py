@@ -101,6 +101,21 @@ def test_blocks_of_hadoop_2_7_move_to_their_new_directories(lab: Any) -> None:
     assert "layoutVersion=-56" in (node.files("previous/VERSION")[0]).read_text()
 
 
+@pytest.mark.parametrize(("layout", "kept"), [(-66, 2), (-67, 0)])
+def test_a_rolling_upgrade_of_an_older_hadoop_keeps_the_blocks_of_the_first_start(
+    lab: Any, layout: int, kept: int
+) -> None:
+    namespace = replace(BEFORE, storage=replace(BEFORE.storage, layout_version=layout))
+    node = restarted(lab, lab.start(), namespace)
+    assert not node.files("previous")
+    node.files("current")[0].with_name("RollingUpgradeInProgress").touch()
+    for number in (5, 6):
+        lab.write([node], lab.block(number), DATA)
+        node = restarted(lab, node, namespace)
+        assert len(node.files(f"previous/{FILES}")) == kept
+    assert not restarted(lab, node, namespace, rollback=True).files("previous")
+
+
 class Cut(BaseException):
     """The process is dead."""
 
