@@ -62,6 +62,15 @@ def _why_ignored(text: str) -> str:
     return f": {known.note}" if known and known.note else ""
 
 
+def obstacles_to_rollback(conf: Configuration, image: Survey) -> Iterator[str]:
+    tails = conf.source(_TAILING) != "default" and str(conf.get(_TAILING)).lower() == "true"
+    if image.is_older and tails:
+        yield (
+            f"with {_TAILING}=true, Hadoop's standby may save an image to which it can't roll"
+            " back: restart the standbys with the value false before you prepare the upgrade"
+        )
+
+
 def refused_contents(image: Survey) -> Iterator[str]:
     for policy in image.unknown_codecs:
         yield (

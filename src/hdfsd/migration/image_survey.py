@@ -21,6 +21,7 @@ MIB_PER_MILLION_REPLICAS = 21.5 / 3
 SPARSE_ID_BYTES = 8
 """The memory that a scattered id needs beyond one in a full page (base.containers.id_index)."""
 PROGRESS_INODES = 10_000
+HADOOP_2_LAYOUT, HADOOP_3_2_LAYOUT = -63, -65
 
 
 @dataclass(slots=True)
@@ -46,6 +47,10 @@ class Survey:
     def is_older(self) -> bool:
         """Whether a Hadoop before 3.4 wrote the image. Layout versions count downwards."""
         return self.layout_version > NAMENODE_LAYOUT_VERSION
+
+    @property
+    def is_of_hadoop_2(self) -> bool:
+        return self.layout_version >= HADOOP_2_LAYOUT
 
     @property
     def memory_bytes(self) -> int:

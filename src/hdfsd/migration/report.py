@@ -7,7 +7,16 @@ from dataclasses import asdict, dataclass, field
 
 from hdfsd.base.control_characters import one_line
 from hdfsd.migration.image_survey import Survey
-from hdfsd.migration.steps import Nameservice, Step, steps_in, steps_out
+from hdfsd.migration.rollback import steps_of_rollback
+from hdfsd.migration.steps import (
+    HADOOP,
+    HADOOP_2,
+    Nameservice,
+    Step,
+    keep_ports,
+    steps_in,
+    steps_out,
+)
 
 REPAIRS_MAX = 100
 """The number of repairs that a report lists. It only counts the others."""
@@ -56,6 +65,8 @@ class Report:
     image: Survey | None = None
     rehearsal: Rehearsal | None = None
     """The rehearsal, if it has succeeded."""
+    kept_ports: dict[str, str] = field(default_factory=dict)
+    """The settings that the site must add to keep the ports of Hadoop 2."""
 
     @property
     def can_take_over(self) -> bool | None:
@@ -88,7 +99,15 @@ class Report:
         """Returns the steps in and out. There are none while hdfsd would refuse something."""
         if self.refused or self.image is None:
             return [], []
-        return steps_in(self.services, upgrades=self.image.is_older), steps_out(self.services)
+        first = [keep_ports(self.kept_ports)] if self.kept_ports else []
+        way_in = steps_in(self.services, upgrades=self.image.is_older, hadoop=_program(self.image))
+        return first + way_in, steps_out(self.services)
+
+    def rollback(self) -> list[Step]:
+        """Returns the steps back to an older Hadoop, if the way in is an upgrade."""
+        if self.refused or self.image is None or not self.image.is_older:
+            return []
+        return steps_of_rollback(self.services, _program(self.image))
 
     def as_json(self) -> dict[str, object]:
         image, (way_in, way_out) = self.image, self.steps()
@@ -111,6 +130,7 @@ class Report:
             "rehearsal": self.rehearsal and _rehearsal_as_json(self.rehearsal),
             "stepsIn": list(map(_step_as_json, way_in)),
             "stepsOut": list(map(_step_as_json, way_out)),
+            "stepsRollback": list(map(_step_as_json, self.rollback())),
         }
 
     def as_text(self) -> Iterator[str]:
@@ -141,11 +161,21 @@ class Report:
                 yield "  This is an estimate. Long names, attributes and snapshots need more."
             else:
                 yield from _rehearsal_as_text(self.rehearsal)
-        for title, steps in zip(("Steps in", "Steps out"), self.steps(), strict=True):
+        way_in, way_out = self.steps()
+        for title, steps in (
+            ("Steps in", way_in),
+            ("Steps of a rollback, until the upgrade is finalized", self.rollback()),
+            ("Steps out", way_out),
+        ):
             if steps:
                 yield from ("", f"{title} (repeat each check until it passes):")
             for number, step in enumerate(steps, 1):
                 yield from _step_as_text(number, step)
+
+
+def _program(image: Survey) -> str:
+    """Returns the program that starts and stops the daemons of the Hadoop that wrote the image."""
+    return HADOOP_2 if image.is_of_hadoop_2 else HADOOP
 
 
 def _size(size_bytes: int) -> str:

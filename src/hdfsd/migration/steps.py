@@ -10,7 +10,7 @@ exits when it replays that edit. On the way out, each NameNode therefore starts 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from hdfsd.base.ids import Address
@@ -24,8 +24,8 @@ from hdfsd.config.nameservices import (
 )
 from hdfsd.wire.extension_ids import CATCH_UP
 
-HADOOP, HDFSD = "hdfs", "hdfsd"
-"""The two programs that start and stop daemons."""
+HADOOP, HADOOP_2, HDFSD = "hdfs", "hadoop-daemon.sh", "hdfsd"
+"""The programs that start and stop daemons."""
 EACH_DATANODE = "each DataNode"
 DATANODE_HOST, IPC_PORT, WEB_PORT, ACTIVE = "HOST", "IPC_PORT", "WEB_PORT", "ACTIVE"
 """The words in commands that the operator replaces, because the site files lack them."""
@@ -58,6 +58,9 @@ class Step:
     while_failing: str = ""
     """A command to run whenever a check fails."""
 
+    def also_checking(self, *checks: Check) -> Step:
+        return replace(self, checks=(*self.checks, *checks))
+
 
 @dataclass(frozen=True, slots=True)
 class Nameservice:
@@ -77,10 +80,10 @@ class Nameservice:
         return f"hdfs://{self.name if self.has_ha else self.namenodes[0].rpc}"
 
     def dfsadmin(self, *words: str) -> str:
-        return _ours("dfsadmin", "-fs", self.uri, *words)
+        return ours("dfsadmin", "-fs", self.uri, *words)
 
     def haadmin(self, *words: str) -> str:
-        return _ours("haadmin", "-ns", self.name, *words)
+        return ours("haadmin", "-ns", self.name, *words)
 
 
 NodesOf = Callable[[JournalAddress], Sequence[Address]]
@@ -112,21 +115,135 @@ def _nameservice(conf: Configuration, name: str, nodes_of: NodesOf) -> Nameservi
     )
 
 
-def steps_in(services: Sequence[Nameservice], *, upgrades: bool = False) -> list[Step]:
-    """Returns the steps from Hadoop to hdfsd. With `upgrades`, the cluster has the storage layout
-    of an older Hadoop, and the steps are a rolling upgrade."""
+@dataclass(frozen=True, slots=True)
+class Daemon:
+    """A daemon that steps stop and start, or each of the DataNodes."""
+
+    command: str
+    name: str
+    host: str
+    member: str
+    is_hdfsd: Check
+    is_hadoop: Check
+    is_stopped: Check
+    is_ready: tuple[Check, ...] = ()
+    hint: str = ""
+    """A sentence for each title, which explains the words that the operator replaces."""
+
+    def control(self, program: str, action: str, *options: str) -> str:
+        prefix = program if program == HADOOP_2 else f"{program} --daemon"
+        return " ".join((prefix, action, self.command, *options))
+
+    def checks(self, program: str) -> tuple[Check, ...]:
+        """Returns the checks which prove that this program's daemon has taken over the port."""
+        return self.is_hdfsd if program == HDFSD else self.is_hadoop, *self.is_ready
+
+    def step(self, title: str, commands: tuple[str, ...], checks: tuple[Check, ...]) -> Step:
+        title = f"{title}. {self.hint}" if self.hint else title
+        return Step(title, commands, checks, self.host, self.member)
+
+    def stop(self, program: str) -> Step:
+        return self.step(f"Stop {self.name}", (self.control(program, "stop"),), (self.is_stopped,))
+
+    def start(self, program: str, *options: str) -> Step:
+        command = self.control(program, "start", *options)
+        return self.step(f"Start {self.name}", (command,), self.checks(program))
+
+    def swap(self, old: str, new: str, *options: str) -> Step:
+        commands = self.control(old, "stop"), self.control(new, "start", *options)
+        return self.step(f"Replace {self.name}", commands, self.checks(new))
+
+
+def ours(*words: str) -> str:
+    return shlex.join((HDFSD, *words))
+
+
+def jmxget(role: str, host: str, port: int | str, attribute: str) -> str:
+    return ours("jmxget", "-server", host, "-port", str(port), "-service", role, attribute)
+
+
+def _by_version(role: str, host: str, port: int | str) -> tuple[Check, Check, Check]:
+    """Returns the checks that hdfsd, Hadoop or no daemon answers on a web port."""
+    command, mark = jmxget(role, host, port, "Version"), f", {HDFSD}"
+    return Check(command, mark), Check(command, "Version=", mark), Check(command, "Cannot connect")
+
+
+DATANODES = Daemon(
+    "datanode",
+    "the DataNodes",
+    EACH_DATANODE,
+    "",
+    *_by_version("DataNode", DATANODE_HOST, WEB_PORT),
+    hint=f"{DATANODE_HOST} and {WEB_PORT} are those of the DataNode",
+)
+
+
+def namenode(service: Nameservice, node: NameNodeAddresses) -> Daemon:
+    name = f"{node.node_id} of {service.uri}" if service.has_ha else node.rpc
+    checks = _by_version("NameNode", node.http.host, node.http.port)
+    return Daemon("namenode", f"the NameNode {name}", node.rpc.host, node.node_id, *checks)
+
+
+def controller(service: Nameservice, node: NameNodeAddresses) -> Daemon:
+    explain, mark = service.haadmin("-explain"), f"controller of {node.node_id} runs {HDFSD}"
+    return Daemon(
+        "zkfc",
+        f"the failover controller of {node.node_id}",
+        node.rpc.host,
+        node.node_id,
+        is_hdfsd=Check(explain, mark),
+        is_hadoop=Check(explain, f"{node.zkfc} does not support this request", mark),
+        is_stopped=Check(explain, f"{node.zkfc}: Connection refused"),
+    )
+
+
+def journalnodes(services: Sequence[Nameservice]) -> Iterator[Daemon]:
+    for node in dict.fromkeys(node for service in services for node in service.journalnodes):
+        yield Daemon(
+            "journalnode",
+            f"the JournalNode {node}",
+            node.host,
+            str(node),
+            *_by_version("JournalNode", node.host, WEB_PORT),
+            is_ready=(_doctor("[journalnode-unreachable]"),),
+            hint=f"{WEB_PORT} is its web port",
+        )
+
+
+def secondaries(services: Sequence[Nameservice]) -> Iterator[Daemon]:
+    for service in services:
+        if host := service.secondary_host:
+            yield Daemon(
+                "secondarynamenode",
+                f"the SecondaryNameNode of {service.uri}",
+                host,
+                "",
+                *_by_version("SecondaryNameNode", host, WEB_PORT),
+                hint=f"{WEB_PORT} is its web port",
+            )
+
+
+def steps_in(
+    services: Sequence[Nameservice], *, upgrades: bool = False, hadoop: str = HADOOP
+) -> list[Step]:
+    """Returns the steps from Hadoop, whose daemons the program `hadoop` stops, to hdfsd. With
+    `upgrades`, the cluster has an older storage layout, and the steps are a rolling upgrade."""
     options = ("-rollingUpgrade", "started") if upgrades else ()
     steps = [_save_image(service) for service in services]
     if upgrades:
+        # An older SecondaryNameNode can't read hdfsd's edits, and hdfsd's needs the new layout.
+        steps += (daemon.stop(hadoop) for daemon in secondaries(services))
         steps += map(_prepare_upgrade, services)
-    steps += _replace_journalnodes(services, HADOOP, HDFSD)
-    steps.append(_replace_datanodes(services, HADOOP, HDFSD))
+    steps += _replace_journalnodes(services, hadoop, HDFSD)
+    steps.append(_replace_datanodes(services, hadoop, HDFSD))
     for service in services:
-        steps += _replace_namenodes(service, HADOOP, HDFSD, options)
+        steps += _replace_namenodes(service, hadoop, HDFSD, options)
     if upgrades:
         steps += map(_finalize_upgrade, services)
-    steps += _replace_secondaries(services, HADOOP, HDFSD)
-    return [*steps, _confirm(services)]
+        steps += (daemon.start(HDFSD) for daemon in secondaries(services))
+    else:
+        steps += _replace_secondaries(services, hadoop, HDFSD)
+    return [*steps, confirm(services)]
 
 
 def steps_out(services: Sequence[Nameservice]) -> list[Step]:
@@ -137,24 +254,31 @@ def steps_out(services: Sequence[Nameservice]) -> list[Step]:
     steps += _replace_secondaries(services, HDFSD, HADOOP)
     steps.append(_replace_datanodes(services, HDFSD, HADOOP))
     steps += _replace_journalnodes(services, HDFSD, HADOOP)
-    return [*steps, _confirm(services)]
+    return [*steps, confirm(services)]
 
 
-def _ours(*words: str) -> str:
-    return shlex.join((HDFSD, *words))
+def keep_ports(settings: Mapping[str, str]) -> Step:
+    pairs = ", ".join(f"{key}={value}" for key, value in settings.items())
+    return Step(
+        f"Keep the ports of Hadoop 2: add {pairs} to hdfs-site.xml on every machine that does not"
+        " set these keys. No daemon needs a restart",
+        (),
+        tuple(Check(ours("getconf", "-confKey", key), value) for key, value in settings.items()),
+    )
 
 
-def _swap(daemon: str, old: str, new: str, options: Sequence[str] = ()) -> tuple[str, str]:
-    return f"{old} --daemon stop {daemon}", " ".join((new, "--daemon start", daemon, *options))
+def has_left_safe_mode(node: NameNodeAddresses) -> Check:
+    command = ours("dfsadmin", "-fs", f"hdfs://{node.rpc}", "-safemode", "get")
+    return Check(command, "Safe mode is OFF")
 
 
 def _doctor(lacks: str) -> Check:
-    return Check(_ours("doctor"), "Checked the configuration and", lacks)
+    return Check(ours("doctor"), "Checked the configuration and", lacks)
 
 
 def _all_replicas(service: Nameservice) -> Check:
     # The NameNode's counters leave out blocks that are being copied, and fsck does not.
-    return Check(_ours("fsck", f"{service.uri}/"), "is HEALTHY", "Under replicated")
+    return Check(ours("fsck", f"{service.uri}/"), "is HEALTHY", "Under replicated")
 
 
 def _save_image(service: Nameservice) -> Step:
@@ -165,15 +289,23 @@ def _save_image(service: Nameservice) -> Step:
     )
 
 
-def _confirm(services: Sequence[Nameservice]) -> Step:
-    checks = (_doctor("CRITICAL"), *map(_all_replicas, services))
+def confirm(services: Sequence[Nameservice], *, with_all_replicas: bool = True) -> Step:
+    fscks = (
+        one if with_all_replicas else replace(one, lacks="") for one in map(_all_replicas, services)
+    )
+    checks = (_doctor("CRITICAL"), *fscks)
     return Step("Make sure that the cluster is healthy", (), checks)
 
 
 def _prepare_upgrade(service: Nameservice) -> Step:
     enter = () if service.has_ha else (service.dfsadmin("-safemode", "enter"),)
+    outage = ". Without HA, clients fail or wait while the image is saved" if enter else ""
+    caution = (
+        "Avoid appends until the DataNodes are replaced, because a rollback can't undo them on"
+        " Hadoop's DataNodes"
+    )
     return Step(
-        f"Prepare a rolling upgrade of {service.uri}",
+        f"Prepare a rolling upgrade of {service.uri}{outage}. {caution}",
         (*enter, service.dfsadmin("-rollingUpgrade", "prepare")),
         (Check(service.dfsadmin("-rollingUpgrade", "query"), "Proceed with rolling upgrade"),),
     )
@@ -188,36 +320,40 @@ def _finalize_upgrade(service: Nameservice) -> Step:
 
 
 def _replace_journalnodes(services: Sequence[Nameservice], old: str, new: str) -> Iterator[Step]:
-    for node in dict.fromkeys(node for service in services for node in service.journalnodes):
-        yield Step(
-            f"Replace the JournalNode {node}",
-            _swap("journalnode", old, new),
-            (_doctor("[journalnode-unreachable]"),),
-            node.host,
-            str(node),
-        )
+    for daemon in journalnodes(services):
+        yield daemon.swap(old, new)
         # Hadoop's NameNode writes to a restarted JournalNode only from the next segment on. If the
         # next JournalNode stopped before that, the NameNode would lose its majority.
         for service in services:
-            if node in service.journalnodes:
+            if daemon.member in map(str, service.journalnodes):
                 roll = service.dfsadmin("-rollEdits")
-                title = f"Start a segment of {service.uri} in which {node} takes part"
+                title = f"Start a segment of {service.uri} in which {daemon.member} takes part"
                 yield Step(title, (roll,), (_doctor("[journalnode-"),), while_failing=roll)
 
 
 def _replace_datanodes(services: Sequence[Nameservice], old: str, new: str) -> Step:
-    actors = ("-server", DATANODE_HOST, "-port", WEB_PORT, "-service", "DataNode")
-    return Step(
+    actors = jmxget("DataNode", DATANODE_HOST, WEB_PORT, "BPServiceActorInfo")
+    title = (
         f"Replace the DataNodes, one at a time. {DATANODE_HOST}, {IPC_PORT} and {WEB_PORT} are"
-        " those of the DataNode. First pause Java's writers of striped files, which can hang when"
-        " it stops, and resume them after these commands",
+        " those of the DataNode"
+    )
+    if old != HADOOP_2:
+        title += (
+            ". First pause Java's writers of striped files, which can hang when it stops, and"
+            " resume them after these commands"
+        )
+    # The script of Hadoop 2 has no `status`, but hdfsd reads its pid files.
+    status = DATANODES.control(HDFSD if old == HADOOP_2 else old, "status")
+    return Step(
+        title,
         (
-            _ours("dfsadmin", "-shutdownDatanode", f"{DATANODE_HOST}:{IPC_PORT}", "upgrade"),
-            f"while {old} --daemon status datanode; do sleep 1; done",
-            f"{new} --daemon start datanode",
+            ours("dfsadmin", "-shutdownDatanode", f"{DATANODE_HOST}:{IPC_PORT}", "upgrade"),
+            f"while {status}; do sleep 1; done",
+            DATANODES.control(new, "start"),
         ),
         (
-            Check(_ours("jmxget", *actors, "BPServiceActorInfo"), "RUNNING", "CONNECTING"),
+            *DATANODES.checks(new),
+            Check(actors, "RUNNING", "CONNECTING"),
             *map(_all_replicas, services),
         ),
         EACH_DATANODE,
@@ -254,33 +390,31 @@ def _activate(service: Nameservice, node: NameNodeAddresses, active: str = "") -
 def _replace_namenode(
     service: Nameservice, node: NameNodeAddresses, old: str, new: str, options: Sequence[str]
 ) -> Iterator[Step]:
-    safe_mode = _ours("dfsadmin", "-fs", f"hdfs://{node.rpc}", "-safemode", "get")
-    checks = [Check(safe_mode, "Safe mode is OFF")]
+    checks = [has_left_safe_mode(node)]
     title = f"Replace the NameNode {node.rpc}. Without HA, clients fail or wait until it is back"
     if service.has_ha:
         title = f"Replace the standby NameNode {node.node_id} of {service.uri}"
         checks.append(_doctor("[datanode-unknown-to-standby]"))
     if new == HDFSD:
         title += f". {_SNAPSHOT_KEYS}"
-    host = node.rpc.host
-    swap = Step(title, _swap("namenode", old, new, options), tuple(checks), host, node.node_id)
+    swap = replace(namenode(service, node).swap(old, new, *options), title=title)
+    swap = swap.also_checking(*checks)
     if new == HADOOP:
         yield _save_for_hadoop(service, node)
     yield _with_remedy(swap) if new == HADOOP else swap
     if service.has_controllers:
-        title = f"Replace the failover controller of {node.node_id}"
-        yield Step(title, _swap("zkfc", old, new), (_doctor("[controller-"),), host, node.node_id)
+        yield controller(service, node).swap(old, new).also_checking(_doctor("[controller-"))
 
 
 def _save_for_hadoop(service: Nameservice, node: NameNodeAddresses) -> Step:
     admin = ("dfsadmin", "-fs", f"hdfs://{node.rpc}")
     title = f"Save an image on hdfsd's NameNode {node.rpc}, so that Hadoop skips the edits so far"
     # The image is saved by a check, because the operator must not go on without it.
-    saved = Check(_ours(*admin, "-saveNamespace"), "Save namespace successful")
+    saved = Check(ours(*admin, "-saveNamespace"), "Save namespace successful")
     if not service.has_ha:
-        enter = _ours(*admin, "-safemode", "enter")
+        enter = ours(*admin, "-safemode", "enter")
         return Step(f"{title}. Clients can't write from now on", (enter,), (saved,))
-    catch_up = _ours("dfsadmin", "-refresh", str(node.for_servers), CATCH_UP)
+    catch_up = ours("dfsadmin", "-refresh", str(node.for_servers), CATCH_UP)
     return Step(title, (service.dfsadmin("-rollEdits"), catch_up), (saved,), member=node.node_id)
 
 
@@ -293,11 +427,5 @@ def _with_remedy(step: Step) -> Step:
 
 
 def _replace_secondaries(services: Sequence[Nameservice], old: str, new: str) -> Iterator[Step]:
-    for service in services:
-        if service.secondary_host:
-            yield Step(
-                f"Replace the SecondaryNameNode of {service.uri}",
-                _swap("secondarynamenode", old, new),
-                (_doctor("[secondary-"),),
-                service.secondary_host,
-            )
+    for daemon in secondaries(services):
+        yield daemon.swap(old, new).also_checking(_doctor("[secondary-"))

@@ -16,6 +16,7 @@ from hdfsd.editlog import codec, segment
 from hdfsd.editlog.ops import SetPermissionsOp, SetReplicationOp
 from tests.interop.hadoop import GOLDEN, write_conf
 from tests.interop.image_trees import loaded
+from tests.support.archives import unpack
 from tests.support.real.commands import run_hdfsd
 from tests.support.real.ports import HOST, free_ports
 
@@ -192,3 +193,16 @@ def test_a_terminal_shows_the_progress(tmp_path: Path) -> None:
             shown += terminal.read(4096)
     assert b"Loading the image" in shown
     assert b"Replaying the edits" in shown
+
+
+def test_a_site_of_hadoop_2_gets_its_commands_and_keeps_its_ports(tmp_path: Path) -> None:
+    unpack(GOLDEN / "hadoop-2.10.2.tar.xz", tmp_path)
+    core, hdfs = {"fs.defaultFS": f"hdfs://{HOST}"}, {"dfs.namenode.name.dir": f"{tmp_path}/name"}
+    code, out, err = check(str(write_conf(tmp_path / "conf", core, hdfs)), "check")
+    assert (code, err) == (1, ""), out
+    with_hadoop_2 = out.partition("Steps out (")[0]
+    assert "hdfs --daemon" not in with_hadoop_2
+    assert "hadoop-daemon.sh stop namenode" in with_hadoop_2
+    assert "hadoop-daemon.sh start datanode -rollback" in with_hadoop_2
+    assert "1. Keep the ports of Hadoop 2: add dfs.namenode.http-address=0.0.0.0:50070" in out
+    assert "-port 50070 -service NameNode" in out

@@ -51,3 +51,10 @@ def test_contents() -> None:
     assert "finalize" in upgrade
     assert "PROVIDED: 2" in provided
     assert "a downgrade" in layout
+
+
+def test_tailing_of_open_segments_endangers_a_rollback() -> None:
+    conf = settings(**{"dfs.ha.tail-edits.in-progress": "true"})
+    assert [*assessment.obstacles_to_rollback(conf, Survey(-66))]
+    assert not [*assessment.obstacles_to_rollback(conf, Survey(-67))]
+    assert not [*assessment.obstacles_to_rollback(settings(), Survey(-66))]

@@ -84,3 +84,11 @@ def test_checks_name_rules_that_doctor_has() -> None:
     steps = [*steps_in(own_nameservices(settings())), *steps_in(own_nameservices(settings(SINGLE)))]
     for check in (check for step in steps for check in step.checks if "[" in check.lacks):
         assert any(f"[{rule}]".startswith(check.lacks) for rule in RULES), check
+
+
+def test_each_start_is_followed_by_a_check_of_the_daemons_kind() -> None:
+    for services in map(own_nameservices, (settings(), settings(SINGLE))):
+        for step in (step for step in steps_in(services) if starts([step])):
+            assert any("hdfsd" in check.prints for check in step.checks), step
+        for step in (step for step in steps_out(services) if starts([step])):
+            assert any("hdfsd" in check.lacks for check in step.checks), step

@@ -54,6 +54,8 @@ def _node_lines(node: dict[str, Any]) -> list[str]:
         lines.append(f"    {measured}: {loss['losses']}; {loss['outcome']}")
     if controller["hold_ms"]:
         lines.append(f"    stays out of the election for {controller['hold_ms']} ms more")
+    if release := controller.get("release"):
+        lines.append(f"    the controller of {node['id']} runs hdfsd {release}")
     lines += [f"  NameNode: {transition}" for transition in node["transitions"][-3:]]
     return lines
 

@@ -34,7 +34,7 @@ from hdfsd.io.rack_files import read_rack_source
 from hdfsd.io.security.web_tls import server_tls
 from hdfsd.io.shared_names import listed_nodes
 from hdfsd.io.site import configuration_of, impersonation_rules, is_local_host
-from hdfsd.migration import assessment
+from hdfsd.migration import assessment, old_defaults
 from hdfsd.migration.image_survey import Survey, survey
 from hdfsd.migration.reachable_edits import directories_of
 from hdfsd.migration.rehearsal import RehearsedStart
@@ -124,6 +124,7 @@ def examine(
     with open(image, "rb") as file, mapped(file) as data:
         _read_image(image, data, report, max(limit_bytes or sys.maxsize, SURVEY_BYTES), progress)
         if (counts := report.image) is not None:
+            _compare_versions(conf, report, counts)
             try:
                 limit = _memory_limit(counts.memory_bytes + len(data), limit_bytes)
                 start = RehearsedStart(conf, _settings(conf, report, counts), image, counts)
@@ -134,6 +135,15 @@ def examine(
     if len(report.services) > 1:
         report.not_checked.append("the images of the other nameservices: run this for each")
     return report
+
+
+def _compare_versions(conf: Configuration, report: Report, image: Survey) -> None:
+    """Adds what depends on the version of Hadoop, which the image's layout shows."""
+    report.different += old_defaults.changed_defaults(conf, report.services, image)
+    report.different += assessment.obstacles_to_rollback(conf, image)
+    report.kept_ports = old_defaults.ports_to_keep(conf, report.services, image)
+    if report.kept_ports:
+        report.services = own_nameservices(conf.with_overrides(report.kept_ports), listed_nodes)
 
 
 def _newest_image(conf: Configuration, report: Report) -> Path | None:

@@ -64,7 +64,9 @@ class Explainer:
         except RemoteFault as error:
             report.controller_lives = True
             verb = "denies" if isinstance(error, AccessControl) else "does not support"
-            report.controller_trouble = f"it {verb} this request: {_first_line(error)}"
+            report.controller_trouble = (
+                f"{report.addresses.zkfc} {verb} this request: {_first_line(error)}"
+            )
         except HdfsdError as error:
             report.controller_trouble = _first_line(error)
         except ValueError as error:
