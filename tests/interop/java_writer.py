@@ -11,8 +11,10 @@ from tests.support.waiting import PATIENCE_S
 class JavaWriter:
     """Runs a program of java/ that logs the number of each file, and `all` at its end."""
 
-    def __init__(self, hadoop: Hadoop, conf: Path, program: str = "FailoverWriter") -> None:
-        self.process = hadoop.start("writer", conf, program, stdin=True)
+    def __init__(
+        self, hadoop: Hadoop, conf: Path, program: str = "FailoverWriter", *arguments: str
+    ) -> None:
+        self.process = hadoop.start("writer", conf, program, *arguments, stdin=True)
 
     @property
     def written(self) -> int:

@@ -67,7 +67,7 @@ def old_hadoop(version: str, root: Path) -> OldHadoop:
     return OldHadoop(lib, root, java)
 
 
-class _OldCluster(Cluster):
+class OldCluster(Cluster):
     def wait_until_writable(self, namenode: str) -> None:
         """Waits by the NameNode's bean, because old reports lack the time of the block report."""
 
@@ -79,21 +79,21 @@ class _OldCluster(Cluster):
         self.processes.wait_for(f"{namenode} is writable", is_writable)
 
 
-class OldSingleCluster(_OldCluster, SingleCluster):
+class OldSingleCluster(OldCluster, SingleCluster):
     """A cluster without HA, which the old release formats."""
 
     def create(self, tools: str = HADOOP) -> None:
         super().create(tools)
 
 
-class OldHaCluster(_OldCluster, MixedCluster):
+class OldHaCluster(OldCluster, MixedCluster):
     """A cluster with HA, which the old release formats."""
 
     def __init__(
         self, hadoop: Hadoop, kinds: Mapping[str, str], overrides: Mapping[str, str] | None = None
     ) -> None:
         super().__init__(
-            hadoop, kinds, overrides, tuning=COMMON | {"dfs.ha.tail-edits.period": "1"}
+            hadoop, kinds, overrides, tuning=COMMON | {"dfs.ha.tail-edits.period": "3"}
         )
 
     def create(self, tools: str | None = HADOOP) -> None:
