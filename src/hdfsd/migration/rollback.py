@@ -41,7 +41,8 @@ def steps_of_rollback(services: Sequence[Nameservice], hadoop: str) -> list[Step
     found += (daemon.start(hadoop) for daemon in steps.secondaries(services))
     # A DataNode with a later replica of a formerly open file accepts no copy of that block, so in a
     # small cluster the file may stay under-replicated.
-    return [*found, steps.confirm(services, with_all_replicas=False)]
+    last = steps.confirm(services, with_all_replicas=False)
+    return [*found, last.also_checking(steps.all_controllers_run()) if controllers else last]
 
 
 def _roll_back(service: Nameservice, hadoop: str) -> Step:

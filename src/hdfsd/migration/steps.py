@@ -192,7 +192,7 @@ def controller(service: Nameservice, node: NameNodeAddresses) -> Daemon:
         node.rpc.host,
         node.node_id,
         is_hdfsd=Check(explain, mark),
-        is_hadoop=Check(explain, f"{node.zkfc} does not support this request", mark),
+        is_hadoop=Check(explain, "controller:", mark),
         is_stopped=Check(explain, f"{node.zkfc}: Connection refused"),
     )
 
@@ -274,6 +274,10 @@ def has_left_safe_mode(node: NameNodeAddresses) -> Check:
 
 def _doctor(lacks: str) -> Check:
     return Check(ours("doctor"), "Checked the configuration and", lacks)
+
+
+def all_controllers_run() -> Check:
+    return _doctor("[controller-")
 
 
 def _all_replicas(service: Nameservice) -> Check:
@@ -403,7 +407,7 @@ def _replace_namenode(
         yield _save_for_hadoop(service, node)
     yield _with_remedy(swap) if new == HADOOP else swap
     if service.has_controllers:
-        yield controller(service, node).swap(old, new).also_checking(_doctor("[controller-"))
+        yield controller(service, node).swap(old, new).also_checking(all_controllers_run())
 
 
 def _save_for_hadoop(service: Nameservice, node: NameNodeAddresses) -> Step:
