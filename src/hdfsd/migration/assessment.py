@@ -87,6 +87,13 @@ def different_contents(image: Survey) -> Iterator[str]:
             f"files with the storage policy PROVIDED: {image.provided}. hdfsd can't read blocks"
             " that are only in provided storage"
         )
+    if image.acls and image.is_of_hadoop_2:
+        # hdfsd can't send the old bit: the Go client and hdfs-native would show it in the mode.
+        yield (
+            f"files and directories with an ACL: {image.acls}. hdfsd enforces these, but clients of"
+            " Hadoop 2 no longer see that a path has one, as with Hadoop 3: `-ls` shows no `+`, and"
+            " `-getfacl` and copies that preserve ACLs can miss it. Use a newer client for those"
+        )
     if image.is_older:
         way = "a downgrade" if image.layout_version == HADOOP_3_3_LAYOUT else "a rollback"
         yield (

@@ -42,6 +42,8 @@ class Survey:
     """The ids that the namespace has ever given out, also to files that are deleted now."""
     namespace_id: int = 0
     txid: int = 0
+    acls: int = 0
+    """The files and directories that have an ACL."""
 
     @property
     def is_older(self) -> bool:
@@ -91,6 +93,7 @@ def survey(reader: ImageReader, progress: Callable[[int, int], None] | None = No
                     progress(found.inodes, total)
                 found.inodes += 1
                 file, blocks = message.file, len(message.file.blocks)
+                found.acls += file.HasField("acl") or message.directory.HasField("acl")
                 found.provided += file.storagePolicyID == PROVIDED_ID
                 if not (policy := file.erasureCodingPolicyID):
                     found.blocks += blocks

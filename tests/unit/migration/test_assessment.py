@@ -41,6 +41,13 @@ def test_settings_of_a_newer_hadoop_are_differences() -> None:
     assert [sum(key in text for text in texts) for key in keys] == [1, 1, 0, 0, 0]
 
 
+def test_a_site_on_hadoop_2_learns_that_its_clients_will_miss_acls() -> None:
+    images = Survey(-63, acls=4), Survey(-63), Survey(-64, acls=4)
+    texts = ["".join(assessment.different_contents(image)) for image in images]
+    assert "with an ACL: 4" in texts[0]
+    assert not any("ACL" in text for text in texts[1:])
+
+
 def test_contents() -> None:
     assert [*assessment.refused_contents(Survey(-67))] == []
     assert [*assessment.different_contents(Survey(-67))] == []

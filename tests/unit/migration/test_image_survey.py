@@ -24,6 +24,7 @@ def test_the_counts_are_those_of_hadoops_viewer(name: str) -> None:
     xml = gzip.decompress((GOLDEN / f"{name}.xml.gz").read_bytes()).decode()
     inodes = xml.partition("<INodeSection>")[2].partition("</INodeSection>")[0]
     assert found.inodes == inodes.count("<inode>")
+    assert found.acls == inodes.count("<acls>")
     assert found.striped_files == inodes.count("<blockType>STRIPED")
     if found.striped_files:
         assert found.blocks > inodes.count("<block>")
