@@ -129,7 +129,8 @@ class Operator:
                 for path in re.findall(r"(/\S+) \d+ bytes, [^/]*OPENFORWRITE", said[0]):
                     said[0] += self._hdfsd(while_failing.replace("/PATH", path), daemon)[1]
             elif while_failing:
-                said[0] += self._hdfsd(while_failing, daemon)[1]
+                for command in while_failing.split("; "):
+                    said[0] += self._hdfsd(command, daemon)[1]
             (self._site.root / "failed-check").write_text(f"{check}\n{said[0]}")
             time.sleep(2)  # Each check takes processor time from the daemon that is starting.
             return False

@@ -328,11 +328,12 @@ def _replace_journalnodes(services: Sequence[Nameservice], old: str, new: str) -
         yield daemon.swap(old, new)
         # Hadoop's NameNode writes to a restarted JournalNode only from the next segment on. If the
         # next JournalNode stopped before that, the NameNode would lose its majority.
-        for service in services:
-            if daemon.member in map(str, service.journalnodes):
-                roll = service.dfsadmin("-rollEdits")
-                title = f"Start a segment of {service.uri} in which {daemon.member} takes part"
-                yield Step(title, (roll,), (_doctor("[journalnode-"),), while_failing=roll)
+        # The check covers all nameservices, so one step rolls them all.
+        served = [one for one in services if daemon.member in map(str, one.journalnodes)]
+        rolls = tuple(one.dfsadmin("-rollEdits") for one in served)
+        uris = " and ".join(one.uri for one in served)
+        title = f"Start a segment of {uris} in which {daemon.member} takes part"
+        yield Step(title, rolls, (_doctor("[journalnode-"),), while_failing="; ".join(rolls))
 
 
 def _replace_datanodes(services: Sequence[Nameservice], old: str, new: str) -> Step:

@@ -44,7 +44,7 @@ def test_only_standbys_stop_and_shared_journalnodes_stop_once() -> None:
             assert active not in ("", step.member)
     assert sum("journalnode" in start for start in starts(steps)) == 3
     assert sum("namenode" in start for start in starts(steps)) == 5
-    assert sum("-rollEdits" in step.while_failing for step in steps) == 6
+    assert sum(step.while_failing.count("-rollEdits") == 2 for step in steps) == 3
 
 
 def test_nameservices_of_other_clusters_are_left_out() -> None:
