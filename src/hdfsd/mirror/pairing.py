@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 
-from hdfsd.base.errors import AccessControl, SnapshotFault
+from hdfsd.base.errors import AccessControl, NoSuchMethod, SnapshotFault
 from hdfsd.copying.aliases import overlap_of
 from hdfsd.copying.places import Place
 from hdfsd.copying.rules import Rules
@@ -18,6 +18,7 @@ from hdfsd.mirror.lock import Lock
 from hdfsd.mirror.records import Records
 from hdfsd.mirror.state import NeedsOperator, State
 from hdfsd.mirror.target import CANDIDATE, Target, now_ms, open_files_in, snapshots_of
+from hdfsd.wire.messages import client_namenode
 
 ZONE_TRASH = ".Trash"
 """The empty directory that every new encryption zone has. A new target may contain it."""
@@ -112,7 +113,11 @@ def _check_sides(source: Place, place: Place) -> None:
 
 def _require_superuser(side: Place) -> None:
     try:
-        open_files_in(side)
+        try:
+            list(side.hdfs.open_files(side.path))
+        except NoSuchMethod:
+            request = client_namenode.GetCurrentEditLogTxidRequestProto()
+            side.hdfs.call_active("getCurrentEditLogTxid", request)
     except AccessControl:
         raise NeedsOperator(
             f"a mirror needs a superuser of {side.root}, and {side.hdfs.user} is none"

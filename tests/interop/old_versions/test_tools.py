@@ -93,7 +93,9 @@ def files(old: Cluster) -> Iterator[HdfsFileSystem]:
 
 
 @pytest.mark.parametrize("version", ["2.7.7"])
-def test_the_tools_of_a_migration(old: Cluster, files: HdfsFileSystem, tmp_path: Path) -> None:
+def test_the_tools_of_a_migration(
+    old: Cluster, files: HdfsFileSystem, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     # Only in a nameservice do the tools search for the active NameNode.
     nameservice = (
         "-Ddfs.nameservices=ns -Ddfs.ha.namenodes.ns=a"
@@ -102,6 +104,10 @@ def test_the_tools_of_a_migration(old: Cluster, files: HdfsFileSystem, tmp_path:
     )
     assert "is HEALTHY" in must(old, f"fsck {nameservice} /")
     assert len(json.loads(must(old, "dfsadmin -report --json"))["datanodes"]["live"]) == 1
+    with monkeypatch.context() as patch:
+        patch.setenv("HADOOP_USER_NAME", "ann")
+        refused = run_hdfsd("--config", str(old.conf), "mirror", "--once", "/a", "/m")
+    assert b"needs a superuser" in refused.stderr
     must(old, "distcp -pa /a /b")
     assert files.status("/b/f", located=True).has_acl
     assert files.quota_usage("/b").space_consumed == len(b"first")
