@@ -13,8 +13,8 @@ Call = Callable[[str, Message], Any]
 ACTIVE_PROBE: tuple[str, Message] = "getFileInfo", client_namenode.GetFileInfoRequestProto(src="/")
 """A call that every user may make and that a standby refuses (HAUtil.isAtLeastOneActive)."""
 SUBSTITUTIONS_MAX = 1000
-"""How often a refused call is replaced before it is tried again. A NameNode logs each refusal, but
-it may also have been upgraded."""
+"""After a refusal, the client uses the substitute this many times before it tries the call again.
+A NameNode logs each refusal, but it may also have been upgraded."""
 
 
 class OlderCalls:

@@ -77,7 +77,8 @@ class Handle(ABC):
         return False
 
     def matches_without_crc(self, other: Handle) -> bool:
-        """Returns whether a cheaper way than `crc` shows that two unencrypted files are equal."""
+        """Returns whether a cheaper way than `crc` shows that two unencrypted files are equal.
+        False means unknown, so the caller must then compare CRCs."""
         return False
 
     def crc(self, length: int) -> int | None:

@@ -88,7 +88,8 @@ def different_contents(image: Survey) -> Iterator[str]:
             " that are only in provided storage"
         )
     if image.acls and image.is_of_hadoop_2:
-        # hdfsd can't send the old bit: the Go client and hdfs-native would show it in the mode.
+        # Hadoop 2 marks an ACL with a bit in the mode. hdfsd omits that bit, because the Go client
+        # and hdfs-native would show it.
         yield (
             f"files and directories with an ACL: {image.acls}. hdfsd enforces these, but clients of"
             " Hadoop 2 no longer see that a path has one, as with Hadoop 3: `-ls` shows no `+`, and"

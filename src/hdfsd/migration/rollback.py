@@ -39,8 +39,8 @@ def steps_of_rollback(services: Sequence[Nameservice], hadoop: str) -> list[Step
     for service in services:
         found += (_close_files(service), *_start_standbys(service, hadoop))
     found += (daemon.start(hadoop) for daemon in steps.secondaries(services))
-    # A DataNode with a later replica of a formerly open file accepts no copy of that block, so in a
-    # small cluster the file may stay under-replicated.
+    # A DataNode whose replica was written to after the preparation accepts no copy of that block,
+    # so in a small cluster a formerly open file may stay under-replicated.
     last = steps.confirm(services, with_all_replicas=False)
     return [*found, last.also_checking(steps.all_controllers_run()) if controllers else last]
 
@@ -51,8 +51,7 @@ def _roll_back(service: Nameservice, hadoop: str) -> Step:
     start = daemon.control(hadoop, "start", "-rollingUpgrade", "rollback")
     title = (
         f"Roll {daemon.name} back. This discards all changes since the upgrade was prepared. Keep"
-        " all clients stopped until the last step. The first start may exit after it has set"
-        " hdfsd's open segment aside"
+        " all clients stopped until the last step. The first start may exit; then start it again"
     )
     has_loaded = replace(steps.has_left_safe_mode(node), prints="Safe mode is")
     step = daemon.step(title, (start,), (has_loaded, *daemon.checks(hadoop)))

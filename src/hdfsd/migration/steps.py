@@ -305,8 +305,8 @@ def _prepare_upgrade(service: Nameservice) -> Step:
     enter = () if service.has_ha else (service.dfsadmin("-safemode", "enter"),)
     outage = ". Without HA, clients fail or wait while the image is saved" if enter else ""
     caution = (
-        "Avoid appends until the DataNodes are replaced, because a rollback can't undo them on"
-        " Hadoop's DataNodes"
+        "Avoid appends until the DataNodes are replaced. If a file is appended to or its pipeline"
+        " is rebuilt before then, its last block can be unreadable after a rollback"
     )
     return Step(
         f"Prepare a rolling upgrade of {service.uri}{outage}. {caution}",

@@ -1,6 +1,6 @@
 """Data. The calls and options that Hadoop 2.7 lacks, with the release series that added each.
 
-A series stands for its last release, because Hadoop also adds calls in maintenance releases. The
+For example, "2.8" means that the last 2.8.x has the call, while earlier ones may lack it. The
 versions only explain refusals. Clients learn from a daemon's replies what it can do.
 """
 
@@ -47,7 +47,7 @@ _REQUIRED_VALUES = {
 
 
 def too_old(subject: str, name: str) -> Unsupported:
-    """Returns the error for a daemon that lacks `name` of SINCE. `subject` is the user's word."""
+    """Returns the error for a daemon that lacks `name` of SINCE. `subject` names the feature."""
     # Hadoop 3.0 is older than 2.10, and lacks its additions.
     series = "2.10, 3.1" if SINCE[name] == "2.10" else SINCE[name]
     return Unsupported(f"{subject} needs Hadoop {series} or later, and the server is older")

@@ -78,8 +78,8 @@ class PoolUpgrade:
         self._upgrade(namespace, found)
 
     def _joins_upgrade_of_older_hadoop(self, namespace: NamespaceInfo) -> bool:
-        """Returns whether this is the first start in a rolling upgrade that only an older Hadoop
-        can roll back. The trash is not enough then: that Hadoop would find new generation stamps
+        """Returns whether this is hdfsd's first start during a rolling upgrade from a Hadoop
+        before 3.4. The trash is not enough then: that Hadoop would find new generation stamps
         on the replicas of appended and open files, and could neither read nor close these files."""
         return (
             namespace.storage.layout_version > NAMENODE_LAYOUT_VERSION
