@@ -30,6 +30,7 @@ from hdfsd.client.proxy import namenodes_behind
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.fs.clusters import Clusters
 from hdfsd.fs.filesystem_types import FileSystem, NotFound, status_or_none
+from hdfsd.fs.mount_table import has_table
 from hdfsd.fs.os_errors import os_error, os_errors
 from hdfsd.fsspec import infos, locations
 from hdfsd.fsspec.files import ReadFile, WriteFile
@@ -120,8 +121,8 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
                 None if conf_dir is None else os.fspath(conf_dir)
             ).with_overrides({key: str(value) for key, value in values.items()}, "settings")
             self._settings = ClientSettings.from_configuration(self._conf)
-            if host == "default" and not port:  # pyarrow names fs.defaultFS in this way.
-                host = port = None
+            if host == "default" and not port and not has_table(self._conf, host):
+                host = port = None  # pyarrow names fs.defaultFS in this way.
             named = host, port, self._settings.default_fs
             mounted = locations.table_of(self._conf, *named)
             self._authority, table = mounted or (locations.authority_of(*named), None)
