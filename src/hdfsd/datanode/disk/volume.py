@@ -467,16 +467,6 @@ class Volume:
             self.directory_of(replica.block_id, replica.state), replica.block_id, within_ms
         )
 
-    def unlink(self, replica: Replica) -> list[str]:
-        """Deletes a replica's files in their place, and returns the paths that are gone. The caller
-        leaves the others to `move_to_tmp`, which judges the error."""
-        gone = []
-        with contextlib.suppress(OSError):
-            for path in self.paths_of(replica):
-                os.unlink(path)
-                gone.append(path)
-        return gone
-
     def move_to_tmp(self, replica: Replica, unique: int, kept: Sequence[str] = ()) -> list[str]:
         """Moves the files, except those in `kept`, to tmp, out of the way of a new replica; returns
         the paths to unlink."""

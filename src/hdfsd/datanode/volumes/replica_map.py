@@ -311,14 +311,12 @@ class ReplicaMap:
 
     def remove(self, replica: Replica, *, trash: bool = False) -> list[str]:
         """Removes a replica and moves its files out of the way. Returns their paths for
-        `delete_files`, which needs no lock. `trash` is for a NameNode's order: a rolling upgrade
-        may keep the files, and otherwise they are deleted at once, because no writer waits."""
+        `delete_files`, which needs no lock. With `trash`, a rolling upgrade may keep the files."""
         volume = self.volume_of(replica)
         moved: list[str] = []
         with self.at_disk(replica.block_id, volume), volume.reporting_errors(replica.block_id):
             if not (trash and volume.trash and volume.trash.collect(volume.paths_of(replica))):
-                gone = volume.unlink(replica) if trash else []
-                moved = volume.move_to_tmp(replica, next(self._removals), gone)
+                moved = volume.move_to_tmp(replica, next(self._removals))
         self._count(replica, -1)
         self._replicas.discard(replica.block_id)
         self._forget(replica.block_id, volume)
