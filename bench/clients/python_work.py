@@ -78,7 +78,7 @@ class Work:
 
 
 class ArrowWork(Work):
-    """The same work through pyarrow's own interface, which saves the cost of fsspec's wrapper."""
+    """A client that uses pyarrow's own interface, and so saves the cost of fsspec's wrapper."""
 
     def open(self, path: str, mode: str) -> Any:
         return (self.fs.open_input_stream if mode == "rb" else self.fs.open_output_stream)(path)
