@@ -15,9 +15,10 @@ from hdfsd.copying.tally import reason_of
 from hdfsd.fs.zones import zone_of
 from hdfsd.mirror.direction import Side, continued_state, reversed_state
 from hdfsd.mirror.lock import Lock
+from hdfsd.mirror.open_files import open_files_in
 from hdfsd.mirror.records import Records
 from hdfsd.mirror.state import NeedsOperator, State
-from hdfsd.mirror.target import CANDIDATE, Target, now_ms, open_files_in, snapshots_of
+from hdfsd.mirror.target import CANDIDATE, Target, now_ms, snapshots_of
 from hdfsd.wire.messages import client_namenode
 
 ZONE_TRASH = ".Trash"

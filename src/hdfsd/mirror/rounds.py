@@ -19,8 +19,9 @@ from hdfsd.copying.places import Place
 from hdfsd.copying.replay import Replay, changes_between, status_at, with_hidden_moves
 from hdfsd.copying.tally import Tally
 from hdfsd.mirror.audit import ReplacementGuard
+from hdfsd.mirror.open_files import open_files_in, take_snapshot
 from hdfsd.mirror.state import NeedsOperator, Step
-from hdfsd.mirror.target import CANDIDATE, Target, now_ms, open_files_in, snapshots_of
+from hdfsd.mirror.target import CANDIDATE, Target, now_ms, snapshots_of
 from hdfsd.mirror.zone_keys import ZoneKeys
 
 
@@ -64,10 +65,7 @@ class Rounds:
         self._clean_up()
         began_ms = now_ms()
         name = target.state.next_name(began_ms)
-        # The first list has the files that are closed or renamed just after the snapshot.
-        growing = open_files_in(source)
-        source.hdfs.snapshots.create(source.path, name)
-        growing |= open_files_in(source)
+        growing = take_snapshot(source, name)
         if plan := self._plan(name):
             target.records.save_open_files(name, growing)
             target.save(pending=name, step=Step.DETACH)

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Container, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import replace
 from itertools import islice
 from typing import Any
 
 from hdfsd.base.control_characters import one_line
-from hdfsd.base.errors import FileNotFound, IOFault, NoSuchMethod
+from hdfsd.base.errors import IOFault
 from hdfsd.base.paths import RESERVED_RAW, SNAPSHOT_DIRECTORY
 from hdfsd.copying.changes import EVERYTHING, Changes
 from hdfsd.copying.places import Place
@@ -24,6 +24,7 @@ from hdfsd.copying.tally import Stopped, Tally
 from hdfsd.copying.tree_copy import TreeCopy
 from hdfsd.mirror.audit import Audit
 from hdfsd.mirror.lock import Lock
+from hdfsd.mirror.open_files import open_files_in
 from hdfsd.mirror.records import Records
 from hdfsd.mirror.state import NeedsOperator, State, Step, time_of, time_text
 
@@ -50,27 +51,6 @@ def now_ms() -> int:
 
 def snapshots_of(directory: Place) -> list[str]:
     return [entry.name for entry in (directory / SNAPSHOT_DIRECTORY).handle.entries()]
-
-
-def open_files_in(directory: Place) -> frozenset[str]:
-    prefix = directory.path.rstrip("/") + "/"
-    try:
-        found = [file.path for file in directory.hdfs.open_files(directory.path)]
-    except NoSuchMethod:
-        found = list(_listed_as_open(directory))
-    return frozenset(path.removeprefix(prefix) for path in found if path.startswith(prefix))
-
-
-def _listed_as_open(top: Place) -> Iterator[str]:
-    """Finds the open files by listing the whole tree, for a NameNode without listOpenFiles."""
-    waiting = [top.path]
-    while waiting:
-        with suppress(FileNotFound):  # The directory was removed during the walk.
-            for entry in top.hdfs.entries(waiting.pop(), located=True):
-                if entry.is_directory:
-                    waiting.append(entry.path)
-                elif entry.is_open:
-                    yield entry.path
 
 
 class _LockedTally(Tally):

@@ -7,14 +7,17 @@ import os
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from hdfsd.base.java.versions import is_older
 from hdfsd.copying.handles import HdfsHandle, plain_file
+from hdfsd.copying.places import Clients, Place
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.fsspec.filesystem import HdfsdFileSystem
 from hdfsd.io.site import read_configuration
+from hdfsd.mirror.open_files import open_files_in, take_snapshot
 from tests.interop.clusters import Cluster
 from tests.interop.hadoop import HADOOP
 from tests.interop.old_versions.copies import copy_and_mirror_twice
@@ -118,6 +121,34 @@ def test_the_tools_of_a_migration(
     assert one.matches_without_crc(same)
     assert not one.matches_without_crc(other)
     copy_and_mirror_twice(old.conf, files.uri, tmp_path)
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("version", ["2.7.7"])
+def test_renames_after_a_snapshot_hide_no_open_file_from_the_mirror(
+    old: Cluster, files: HdfsFileSystem, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    create = type(files.snapshots).create
+
+    def create_and_rename(*arguments: Any) -> None:
+        create(*arguments)
+        files.move("/a/d", "/a/e")
+        files.move("/a/open", "/outside")
+        files.delete("/a/f", recursive=False)
+        for path in "/a/d", "/a/open":
+            files.write(path, iter([]), overwrite=False)
+
+    monkeypatch.setattr(type(files.snapshots), "create", create_and_rename)
+    must(old, "dfsadmin -allowSnapshot /a")
+    files.write("/a/d/deep/closed", iter([]), overwrite=False)
+    with (
+        closing(Clients(read_configuration(str(old.conf)))) as clients,
+        files.create("/a/open", plain_file(0)),
+        files.create("/a/d/deep/open", plain_file(0)),
+    ):
+        top = Place(clients, files.uri, "/a")
+        assert take_snapshot(top, "s") == {"open", "d/deep/open"}
+        assert open_files_in(top) == {"e/deep/open"}
 
 
 @pytest.mark.soak
