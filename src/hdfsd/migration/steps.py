@@ -34,6 +34,10 @@ _SNAPSHOT_KEYS = (
     " hdfs-site.xml, and dfs.namenode.snapshot.capture.openfiles=false unless that key is set"
 )
 """Hadoop's edits do not record that its snapshots of open files grow (`snapshot_sharing`)."""
+_STOPPED_DATANODES = (
+    "If a DataNode is down, first start it with Hadoop and wait until it is live. Only then does it"
+    " keep its blocks for a rollback"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -235,7 +239,10 @@ def steps_in(
         steps += (daemon.stop(hadoop) for daemon in secondaries(services))
         steps += map(_prepare_upgrade, services)
     steps += _replace_journalnodes(services, hadoop, HDFSD)
-    steps.append(_replace_datanodes(services, hadoop, HDFSD))
+    datanodes = _replace_datanodes(services, hadoop, HDFSD)
+    if upgrades:
+        datanodes = replace(datanodes, title=f"{datanodes.title}. {_STOPPED_DATANODES}")
+    steps.append(datanodes)
     for service in services:
         steps += _replace_namenodes(service, hadoop, HDFSD, options)
     if upgrades:
