@@ -11,7 +11,9 @@ BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 MOUNT := $(VENV)/.mount
 # With REPORTS, each target writes a JUnit report into that directory.
-PYTEST = $(BIN)/python -m pytest $(if $(REPORTS),--junitxml=$(REPORTS)/$@$(PART).xml)
+# With BASETEMP, pytest empties that directory and puts its temporary files there.
+PYTEST = $(BIN)/python -m pytest $(if $(REPORTS),--junitxml=$(REPORTS)/$@$(PART).xml) \
+  $(if $(BASETEMP),--basetemp=$(BASETEMP))
 TEST_FOLDERS := bench/tests tests
 # The files that use a marker. Every worker would otherwise collect all tests, only to drop most.
 marked = $(sort $(shell grep -rlE --include='test_*.py' 'mark\.$(1)\b' $(TEST_FOLDERS)))
@@ -20,9 +22,12 @@ SPREAD := --dist loadfile --no-loadscope-reorder
 # Tests of clusters mostly wait, so there are more of them at a time than processors.
 WORKERS ?= $(shell expr 2 \* $$(nproc))
 INTEROP_WORKERS ?= $(shell expr 1 + $$(nproc))
-# These tests need neither root nor a server of another project, and `make test` runs them.
-QUICK := $(addprefix tests/,system/failover/test_failover.py system/clients/test_hdfs_native.py \
-  unit formats golden scenarios fuzz)
+# `make test` runs these tests, except the files that use the marker `slow`, and `make test-rest`
+# runs all others. The quick ones need only what `scripts/make-venv --quick` installs.
+QUICK := $(addprefix tests/,system/failover/test_failover.py golden scenarios fuzz \
+  $(addprefix unit/,balancing base blocks client config editlog failover journal migration \
+  namespace quorum rpc standby storage transfer wire))
+QUICK_FILES = $(filter-out $(call marked,slow),$(shell find $(QUICK) -name 'test_*.py' | sort))
 ORDINARY := -m "not (interop or apps or chaos or sim or soak)"
 FIRST_SEED ?= 0
 SEEDS ?= 10000
@@ -78,8 +83,8 @@ help:
 	@echo "Every day:"
 	@echo "make demo     start a local cluster, write a file, kill the active NameNode, read the file"
 	@echo "make check    format, lint, types, imports, style and unit tests"
-	@echo "make test     unit tests, stored formats, and real clusters through a failover (needs no root)"
-	@echo "make test-all the same and all other system tests (installs ZooKeeper, Kerberos and more)"
+	@echo "make test     quick unit tests, and a real cluster through failovers (needs no root)"
+	@echo "make test-all the same and all other unit and system tests (installs ZooKeeper, Kerberos and more)"
 	@echo "make interop  tests with Apache Hadoop (downloads its jars, needs Java)"
 	@echo "make docs     write the generated pages under docs/"
 	@echo
@@ -135,14 +140,19 @@ help:
 setup: $(READY)
 
 BUILT_FROM := requirements.lock pyproject.toml src/hdfsd/__init__.py hatch_build.py $(shell find proto -name '*.proto')
+RUST_SOURCES := $(wildcard native/Cargo.*) $(shell find native/src -name '*.rs')
 
-$(READY): $(BUILT_FROM) $(wildcard native/Cargo.*) $(shell find native/src -name '*.rs')
+$(READY): $(BUILT_FROM) $(RUST_SOURCES)
 	scripts/make-venv $(VENV)
+	@touch $(VENV)/.runtime $(VENV)/.quick $@
+
+$(VENV)/.quick: $(BUILT_FROM) $(RUST_SOURCES)
+	scripts/make-venv $(VENV) --quick
 	@touch $(VENV)/.runtime $@
 
 $(VENV)/.runtime: $(BUILT_FROM)
 	scripts/make-venv $(VENV) --runtime
-	@rm -f $(READY)
+	@rm -f $(READY) $(VENV)/.quick
 	@touch $@
 
 $(MOUNT): requirements.lock | $(READY)
@@ -206,11 +216,11 @@ test-packages: $(MOUNT) $(KUBERNETES)/bin/kube-apiserver
 	  promtool prometheus "a test of the alert rules" \
 	  chromium chromium "tests of web pages"
 
-test: $(READY)
-	$(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) $(ORDINARY) $(QUICK)
+test: $(VENV)/.quick
+	@$(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) $(ORDINARY) $(QUICK_FILES)
 
 test-rest: test-packages $(READY)
-	$(PYTEST) -n $(WORKERS) $(SPREAD) $(ORDINARY) $(addprefix --ignore=,tests/apps tests/sim $(QUICK)) $(TEST_FOLDERS)
+	@$(PYTEST) -n $(WORKERS) $(SPREAD) $(ORDINARY) $(addprefix --ignore=,tests/apps tests/sim $(QUICK_FILES)) $(TEST_FOLDERS)
 
 test-all: test-packages test test-rest
 
@@ -440,8 +450,7 @@ dense-packages:
 	@scripts/need ip iproute2 bench-dense cc gcc bench-dense /sbin/mkfs.ext4 e2fsprogs bench-dense \
 	  jcmd default-jdk-headless bench-dense
 
-FURTHER_TABLES := $(addprefix bench-,warehouse journal serial-reads large-blocks dense large-pair slopes \
-  features python-reads python-clients usage first-file copies mirror-lag durable-close outages age)
+FURTHER_TABLES := $(addprefix bench-,warehouse dense python-clients first-file outages)
 
 bench:
 	@scripts/need /usr/lib/$$(uname -m)-linux-gnu/libisal.so.2 libisal2 "Hadoop's native coder"

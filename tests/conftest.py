@@ -48,8 +48,8 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Unit tests run first, so that most mistakes show within a minute."""
-    items.sort(key=lambda item: not item.path.is_relative_to(ROOT / "tests/unit"))
+    """Unit tests run last. Their files are short, so all workers then end at about one time."""
+    items.sort(key=lambda item: item.path.is_relative_to(ROOT / "tests/unit"))
 
 
 def pytest_make_parametrize_id(val: object, argname: str) -> str | None:

@@ -1,4 +1,4 @@
-"""The README's first command works on a minimal Debian, which has neither make nor Python."""
+"""The README's first two commands work on a minimal Debian, which has neither make nor Python."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.system.containers.image import ROOT, Stage, base_system, ignored_file
 
 pytestmark = pytest.mark.soak
 
-COMMAND = re.findall(r"```sh\n(.*?) +#", (ROOT / "README.md").read_text())[0]
+DEMO, TEST = re.findall(r"```sh\n(.*?) +#", (ROOT / "README.md").read_text())[:2]
 SUDO = "apt-get install -y sudo && echo 'ann ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/ann"
 
 
@@ -36,13 +36,16 @@ def machine(debian: Path, tmp_path: Path) -> Iterator[Stage]:
     subprocess.run(["cp", "-aT", debian, root], check=True)
     (root / "etc/hosts").write_text("127.0.0.1 localhost\n")
     shutil.copytree(ROOT, root / "checkout", ignore=ignored_files, symlinks=True)
+    for folder in "tests", "bench":  # The container image, whose rules apply above, omits them.
+        built = shutil.ignore_patterns("__pycache__", "target")
+        shutil.copytree(ROOT / folder, root / "checkout" / folder, ignore=built)
     run_step(stage := Stage(root, directory="/checkout"), "useradd -m ann && chown -R ann .")
     yield stage
     shutil.rmtree(root)
 
 
-def lines_of_command(machine: Stage, user: str) -> list[str]:
-    run_step(machine, f"runuser -u {user} -- {COMMAND} > /said 2>&1; echo exit $? >> /said")
+def lines_of_command(machine: Stage, user: str, command: str = DEMO) -> list[str]:
+    run_step(machine, f"runuser -u {user} -- {command} > /said 2>&1; echo exit $? >> /said")
     return (machine.root / "said").read_text().splitlines()
 
 
@@ -58,3 +61,11 @@ def test_the_demo_sets_up_everything(machine: Stage, user: str) -> None:
     *_, last, code = lines = lines_of_command(machine, user)
     assert code == "exit 0", "\n".join(lines)
     assert last.startswith("The cluster is removed.")
+
+
+def test_the_tests_set_up_only_what_they_need(machine: Stage) -> None:
+    run_step(machine, SUDO)
+    *_, last, code = lines = lines_of_command(machine, "ann", TEST)
+    assert code == "exit 0", "\n".join(lines)
+    assert re.search(r"\d{4} passed", last)
+    assert not list(machine.root.glob("checkout/.venv/lib/*/site-packages/playwright"))
