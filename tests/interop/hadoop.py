@@ -14,6 +14,7 @@ import re
 import shutil
 import socket
 import subprocess
+import threading
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
@@ -130,9 +131,12 @@ def with_output_in(file: Path, command: Sequence[str]) -> list[str]:
 def write_conf(directory: Path, core: Mapping[str, str], hdfs: Mapping[str, str]) -> Path:
     """Creates a configuration directory for Hadoop's programs and ours."""
     directory.mkdir(parents=True, exist_ok=True)
-    (directory / "core-site.xml").write_text(site_xml(core))
-    (directory / "hdfs-site.xml").write_text(site_xml(hdfs))
-    (directory / "log4j.properties").write_text(LOG4J)
+    sites = {"core-site.xml": site_xml(core), "hdfs-site.xml": site_xml(hdfs)}
+    for name, text in (sites | {"log4j.properties": LOG4J}).items():
+        # A daemon that is just starting must not find the file empty.
+        unfinished = directory / f".{name}.{threading.get_ident()}"
+        unfinished.write_text(text)
+        unfinished.replace(directory / name)
     return directory
 
 
