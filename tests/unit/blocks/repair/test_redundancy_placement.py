@@ -277,6 +277,7 @@ def test_random_moves_come_to_rest_with_no_fewer_racks(worlds, seed):
 
 
 @pytest.mark.parametrize("spreads_racks", [False, True])
+@pytest.mark.slow
 def test_every_block_returns_to_its_policy_when_racks_fail_one_by_one(worlds, spreads_racks):
     names = [f"{rack}{number}" for rack in "abcde" for number in range(100)]
     world = build(worlds, names, spreads_racks=spreads_racks)

@@ -63,6 +63,7 @@ def change(world: Any, dice: Random) -> None:
 
 
 @pytest.mark.parametrize("seed", range(20))
+@pytest.mark.slow
 def test_random_changes_show_the_policies_of_a_finished_cleanup(new_world: Any, seed: int) -> None:
     finished, waiting = new_world(LIMITS), new_world(LIMITS)
     for world in (finished, waiting):

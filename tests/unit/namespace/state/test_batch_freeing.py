@@ -37,6 +37,7 @@ def states(edits: list[ops.EditOp], step: int) -> list[object]:
 
 
 @pytest.mark.parametrize("seed", range(12))
+@pytest.mark.slow
 def test_batches_free_like_single_files(seed: int, set_sizes: SetSizes) -> None:
     walk = VariedWalk(seed)
     for _ in range(150 if seed < 8 else 40):

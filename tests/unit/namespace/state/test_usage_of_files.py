@@ -62,6 +62,7 @@ async def _play(seed: int, *, tight: bool) -> Counter[str]:
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.slow
 def test_the_root_is_charged_for_the_blocks_of_random_calls(seed: int) -> None:
     asyncio.run(_play(seed, tight=False))
 
@@ -69,6 +70,7 @@ def test_the_root_is_charged_for_the_blocks_of_random_calls(seed: int) -> None:
 @pytest.mark.parametrize(
     "first", [0, *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(8, 120, 8))]
 )
+@pytest.mark.slow
 def test_a_call_is_refused_if_its_charge_exceeds_a_quota(first: int) -> None:
     plays = (asyncio.run(_play(seed, tight=True)) for seed in range(first, first + 8))
     assert sum(plays, Counter[str]()).keys() >= CHECKED
