@@ -1,4 +1,5 @@
 import java.io.File;
+import java.io.IOException;
 import java.util.Arrays;
 import java.util.Random;
 import org.apache.hadoop.fs.FSDataInputStream;
@@ -40,6 +41,9 @@ public class MovingClient {
         while (PAUSED.exists()) {
           Thread.sleep(PAUSE_MS);
         }
+        for (MovingClient client : clients) {
+          client.dropDeadConnection();
+        }
       }
       for (MovingClient client : clients) {
         client.work(rounds);
@@ -58,6 +62,15 @@ public class MovingClient {
     fs = directory.getFileSystem(new HdfsConfiguration());
     logs[0] = fs.create(path("log0"), (short) 1);
     logs[1] = fs.create(path("log1"));
+  }
+
+  /** Hadoop's client notices only at its next call that a stopped NameNode closed the connection. */
+  private void dropDeadConnection() {
+    try {
+      fs.exists(directory);
+    } catch (IOException lost) {
+      System.err.println("the connection from before the pause is gone: " + lost);
+    }
   }
 
   private void work(int round) throws Exception {
