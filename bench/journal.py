@@ -46,7 +46,6 @@ from hdfsd.minicluster.processes import pss_kib
 from tests.interop import hadoop
 from tests.interop.journals import HADOOP, HDFSD, JournalNodes
 
-PART = "journal"
 NAMES = ("jn1", "jn2", "jn3")
 DISTURBED_NODE = "jn3"
 SLOW_MS = 500
@@ -281,7 +280,7 @@ def main() -> int:
         shutil.rmtree(directory, ignore_errors=True)
     print(f"\n{monotonic() - began:.0f} s; the segment had {mode.segment_bytes >> 20} MiB\n")
     table = comparison(ROWS, theirs, ours, DETAILS)
-    pages.publish(pages.BENCHMARKS, PART, table, is_full=options == parser.parse_args([]))
+    pages.show(table)
     if options.output is not None:
         options.output.write_text(f"{pages.paragraphs([table, facts()])}\n")
     return 0

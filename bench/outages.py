@@ -19,7 +19,7 @@ from pathlib import Path
 from time import monotonic
 
 from bench.report import outage_table, pages
-from bench.report.machine_facts import facts
+from bench.report.machine_facts import brief_facts
 from tests.interop.hadoop import HADOOP, HDFSD
 from tests.interop.outages.applications import CLIENTS, JAVA, NATIVE, OURS, OURS_OLD, WEBHDFS
 from tests.interop.outages.causes import (
@@ -42,12 +42,10 @@ STEADY_PACE = 5.0
 """Applications pause longer during the long run, so that they can verify all their files."""
 WITH_RETURN = ("active-power", "active-freeze", "active-reboot")
 """The causes whose repair is printed even if nothing happens during it."""
-PAGE_CAUSES = (
-    *("active-power", "datanode-power", "active-reboot", "slow-disk", "packet-loss"),
-    *("namenode-killed", "namenode-frozen", "both-killed", "journals-cut", "graceful"),
-    *DISK_CAUSES,
-)
+PAGE_CAUSES = ("active-power", "active-reboot", "namenode-killed", "namenode-frozen")
 """The causes that the page shows. The others are only printed."""
+PAGE_LIMIT_S = 80.0
+"""This limit covers the longest pause of these causes: that of Hadoop's frozen NameNode."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +55,10 @@ class Run:
     side: str
     clients: Sequence[str]
     pace: float = 1.0
+
+    @property
+    def is_on_page(self) -> bool:
+        return self.name in PAGE_CAUSES and JAVA in self.clients
 
 
 def whole_table() -> list[Run]:
@@ -72,7 +74,7 @@ def whole_table() -> list[Run]:
 
 
 def chosen_runs(options: argparse.Namespace) -> list[Run]:
-    runs = [run for run in whole_table() if run.name in PAGE_CAUSES or not options.page]
+    runs = [run for run in whole_table() if run.is_on_page or not options.page]
     if options.steady is not None:
         runs = [Run("steady", steadiness(options.steady), "hdfsd", USUAL_CLIENTS, STEADY_PACE)]
     elif options.causes:
@@ -126,11 +128,11 @@ def lines_of(run: Run, result: Trial) -> list[str]:
 
 
 def page_lines(run: Run, result: Trial) -> list[str]:
-    """Returns the lines for the page: those of Java's client, and for one cause those of the other
-    clients too. A repair appears only if it has caused a failover or a failed call."""
-    if run.name not in PAGE_CAUSES:
+    """Returns the lines for the page: those of Java's client, and for one cause those of hdfsd's
+    client too. A repair appears only if it has caused a failover or a failed call."""
+    if not run.is_on_page:
         return []
-    clients = (JAVA, OURS, NATIVE, WEBHDFS) if run.name == "active-power" else (JAVA,)
+    clients = (JAVA, OURS) if run.name == "active-power" else (JAVA,)
 
     def shown(seen: Observation) -> Observation:
         return replace(seen, rows={name: own for name, own in seen.rows.items() if name in clients})
@@ -166,10 +168,12 @@ def parse_options(arguments: Sequence[str]) -> argparse.Namespace:
         metavar="MINUTES",
         help="count failovers and failed calls on a strained cluster; default: 20 minutes",
     )
-    add("--limit", type=float, default=LIMIT_S, help="the most seconds to wait for applications")
+    add("--limit", type=float, help="the most seconds to wait for applications")
     add("-D", action="append", default=[], metavar="key=value", help="a setting for hdfsd init")
     add("--keep", type=Path, metavar="DIR", help="keep the logs and the data in this directory")
     options = parser.parse_args(arguments)
+    if options.limit is None:
+        options.limit = PAGE_LIMIT_S if options.page else LIMIT_S
     if options.etcd and options.only != "hdfsd" and not options.causes and options.steady is None:
         parser.error("Hadoop's controller can't use etcd: add --only hdfsd")
     return options
@@ -195,7 +199,7 @@ def main(arguments: Sequence[str]) -> int:
         has_failed |= run.side == "hdfsd" and bool(result.problems or is_unsteady)
     if writes_page:
         table = "\n".join([outage_table.HEAD, *(line for own in lines.values() for line in own)])
-        pages.update(pages.BENCHMARKS, {PART: pages.paragraphs([table, facts()])})
+        pages.update(pages.BENCHMARKS, {PART: pages.paragraphs([table, brief_facts()])})
     return int(has_failed)
 
 

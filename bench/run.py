@@ -1,7 +1,8 @@
 """Adapter. `make bench`: measures Hadoop and hdfsd in turns, with the same client programs.
 
-It rewrites each table of docs/reference/benchmarks.md as soon as that is measured, and the ratios
-in bench/baseline.json. With --quick, --only, --rows, --columns or --check, it only prints.
+It prints each table, and stores its ratios in bench/baseline.json. The main table also goes into
+docs/reference/benchmarks.md, the chart and the README. With --quick, --only, --rows, --columns or
+--check, it only prints.
 """
 
 from __future__ import annotations
@@ -23,7 +24,6 @@ from bench.report.rows import (
     ALL_ROWS,
     BALANCER_DETAILS,
     BALANCER_ROWS,
-    BRIEF_DETAILS,
     CLUSTER_ROWS,
     COSTS,
     ERASURE_ROWS,
@@ -103,33 +103,26 @@ class Table:
 
     rows: Sequence[Row]
     measure: Callable[[Sides, Mode], None]
-    printed: Mapping[str, str]
-    """The extra columns on the standard output."""
-    shown: Mapping[str, str] | None
-    """The extra columns in the page, or None if no part of the page has this table's name."""
+    details: Mapping[str, str]
+    """The extra columns."""
     jars: Callable[[], AbstractContextManager[None]] = nullcontext
     """A context that chooses another release of Hadoop."""
 
 
 TABLES = {
-    "java": Table(JAVA_ROUND_ROWS, java_round.measure, JAVA_DETAILS, None),
-    "sweep": Table(SWEEP_ROUND_ROWS, java_round.measure_sweep, JAVA_DETAILS, None),
-    "secure": Table(SECURE_ROWS, secure_round.measure, JAVA_DETAILS, BRIEF_DETAILS),
+    "java": Table(JAVA_ROUND_ROWS, java_round.measure, JAVA_DETAILS),
+    "sweep": Table(SWEEP_ROUND_ROWS, java_round.measure_sweep, JAVA_DETAILS),
+    "secure": Table(SECURE_ROWS, secure_round.measure, JAVA_DETAILS),
     "short-circuit": Table(
         SHORT_CIRCUIT_ROWS,
         short_circuit_round.measure,
         JAVA_DETAILS,
-        BRIEF_DETAILS,
         short_circuit_round.older_jars,
     ),
-    "erasure-coding": Table(
-        ERASURE_ROWS, one_by_one(striped_round.measure), JAVA_DETAILS, BRIEF_DETAILS
-    ),
-    "cluster": Table(
-        (*CLUSTER_ROWS, *BALANCER_ROWS), measure_clusters, COSTS | BALANCER_DETAILS, {}
-    ),
-    "repairs": Table(REPAIR_ROWS, one_by_one(repair_round.measure), REPAIR_DETAILS, REPAIR_DETAILS),
-    "million": Table(MILLION_ROWS, measure_many_files, COSTS, None),
+    "erasure-coding": Table(ERASURE_ROWS, one_by_one(striped_round.measure), JAVA_DETAILS),
+    "cluster": Table((*CLUSTER_ROWS, *BALANCER_ROWS), measure_clusters, COSTS | BALANCER_DETAILS),
+    "repairs": Table(REPAIR_ROWS, one_by_one(repair_round.measure), REPAIR_DETAILS),
+    "million": Table(MILLION_ROWS, measure_many_files, COSTS),
 }
 
 
@@ -196,17 +189,21 @@ def mode_of(options: argparse.Namespace) -> Mode:
     )
 
 
-def page_parts(name: str, theirs: Figures, ours: Figures, main_facts: str = "") -> dict[str, str]:
-    """Returns the parts of the page that come from one of TABLES."""
+def report_of(name: str, theirs: Figures, ours: Figures, main_facts: str = "") -> str:
+    """Returns what is printed for one of TABLES."""
     if name == "java":
-        return MainTable(theirs, ours).parts(main_facts)
-    if name == "sweep":
-        return {name: pages.paragraphs([*SweepTable(theirs, ours).tables(), brief_facts()])}
-    table = TABLES[name]
-    if table.shown is None:
-        return {}
-    text = comparison(table.rows, theirs, ours, table.shown)
-    return {name: pages.paragraphs([text, brief_facts()])}
+        main_table = MainTable(theirs, ours)
+        return pages.paragraphs([*main_table.printed(), *main_table.parts(main_facts).values()])
+    rows = comparison(TABLES[name].rows, theirs, ours, TABLES[name].details)
+    summary = SweepTable(theirs, ours).tables() if name == "sweep" else []
+    return pages.paragraphs([rows, *summary, brief_facts()])
+
+
+def publish(table: MainTable, facts: str) -> None:
+    pages.update(pages.BENCHMARKS, table.parts(facts))
+    pages.CHART.write_text(table.chart())
+    if headline := table.headline():
+        pages.update(pages.README, {"headline": headline})
 
 
 def main() -> int:
@@ -228,23 +225,17 @@ def main() -> int:
     sides = {options.only: both[options.only]} if options.only else both
     report = []
     for name, table in TABLES.items():
-        rows = [row for row in table.rows if mode.has(row.key)]
-        if not rows:
+        if not mode.has(*(row.key for row in table.rows)):
             continue
         began = monotonic()
         with table.jars():
             if not options.from_raw:
                 table.measure(sides, mode)
-            parts = page_parts(name, theirs, ours, main_facts)
-            printed = [comparison(rows, theirs, ours, table.printed), brief_facts()]
-        report.append(pages.paragraphs(parts.values() if name == "java" else printed))
+            report.append(report_of(name, theirs, ours, main_facts))
         print(f"\n{name}: {monotonic() - began:.0f} s\n\n{report[-1]}", flush=True)
         if pages.is_page(output):
-            pages.update(output, parts)
-            if name == "java" and (headline := MainTable(theirs, ours).headline()):
-                pages.update(pages.README, {"headline": headline})
-            if name == "sweep" and (headline := SweepTable(theirs, ours).headline()):
-                pages.update(pages.README, {"sweep": headline})
+            if name == "java":
+                publish(MainTable(theirs, ours), main_facts)
             baseline.write(theirs, ours)
         elif output is not None:
             output.write_text(f"{pages.paragraphs(report)}\n")

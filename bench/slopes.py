@@ -1,8 +1,4 @@
-"""Adapter. `make bench-slopes`: how costs grow with DataNodes, calls, connections and observers.
-
-A run of both sides with the default number of files writes the table about DataNodes into
-docs/reference/scale.md. The other tables are only printed.
-"""
+"""Adapter. `make bench-slopes`: how costs grow with DataNodes, calls, connections and observers."""
 
 from __future__ import annotations
 
@@ -22,7 +18,6 @@ from bench.rounds import million, observer_round
 from bench.servers.many_files import ManyFiles
 from bench.servers.single_namenode import SIDES, Side
 
-PART = "datanodes"
 FILES = (1_000_000,)
 """The sizes of the namespaces whose blocks the DataNodes report."""
 DEPTHS = (1, 4, 16, 64, 256, 1024)
@@ -125,12 +120,9 @@ def main() -> None:
     add("--seconds", type=float, default=4.0)
     add("--core", type=float, default=0.1, help="each observer's share of a core")
     options = parser.parse_args()
-    is_full = options.only is None and tuple(options.files) == FILES
-    if is_full and "files" in options.parts:
-        pages.require_plain_installation(pages.SCALE)
     kinds = [kind for kind in SIDES if options.only in (None, kind.name)]
     if "files" in options.parts:
-        pages.publish(pages.SCALE, PART, against_files(kinds, options.files), is_full=is_full)
+        pages.show(against_files(kinds, options.files))
     if "calls" in options.parts:
         print(f"\n{against_calls(kinds)}", flush=True)
     if "nnthroughput" in options.parts:

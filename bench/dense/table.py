@@ -23,7 +23,7 @@ NOISE = {
 }
 """The difference that is tolerated beyond the ratio, by the end of a row's title."""
 COUNT_NOISE = 100
-COLUMNS = "Hadoop", "hdfsd", "ratio"
+COLUMNS = "Hadoop", "hdfsd", "hdfsd ÷ Hadoop"
 HEADINGS = {"replicas": "{:,} replicas", "streams": "{:,} writers", "delay": "a long round trip"}
 ON_PAGE = {
     "replicas": (

@@ -21,7 +21,7 @@ from bench.report.figures import markdown
 from bench.servers.single_namenode import HadoopSide, HdfsdSide
 from tests.support.aged.history import History
 
-PART, JOBS_PART = "age", "jobs"
+PART = "jobs"
 JOB_COLUMNS = ("job", "size", "one round, ms", "longest hold of the loop, ms")
 
 
@@ -63,10 +63,10 @@ def main() -> None:
             clusters.compare(History(round(100_000 * scale)), seconds=600 * scale, rounds=5),
         )
         table = markdown(COLUMNS, _printed(row.cells() for row in compared))
-        pages.publish(pages.SCALE, PART, table, is_full=scale == 1)
+        pages.show(table)
     if options.only != "age":
         table = markdown(JOB_COLUMNS, _printed(job_rows(scale)))
-        pages.publish(pages.JOBS, JOBS_PART, table, is_full=scale == 1)
+        pages.publish(pages.JOBS, PART, table, is_full=scale == 1)
 
 
 if __name__ == "__main__":

@@ -29,7 +29,6 @@ from tests.support.real.commands import HDFSD
 from tests.support.real.mounts import RCLONE, is_mounted, mounted
 from tests.support.waiting import wait_for
 
-PART = "copies"
 LARGE_BYTES, LARGE_FILES = 512 << 20, 2
 WARM_BYTES = 4 * LARGE_BYTES
 SETTLE_S = 1.5
@@ -160,7 +159,7 @@ def main() -> None:
         rows = [] if options.only == "distcp" else list(copies.mounts())
         rows += [] if options.only == "mount" else copies.distcp(options.files)
     table = markdown(["work", "program", "rate", "ratio of the first program"], rows)
-    pages.publish(pages.BENCHMARKS, PART, table, is_full=options == parser.parse_args([]))
+    pages.show(table)
 
 
 if __name__ == "__main__":

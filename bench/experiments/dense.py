@@ -53,7 +53,8 @@ def main() -> None:
                 ours, theirs = (figures_of(side, part, size, kept) for side in ("hdfsd", "Hadoop"))
                 results.append(Comparison(part, size, theirs, ours))
     print(f"\n{all_rows(results)}")
-    is_full = (options.only, options.replicas, options.writers) == (list(PARTS), REPLICAS, WRITERS)
+    shown = options.only, options.replicas[-1], options.writers
+    is_full = shown == (list(PARTS), REPLICAS[-1], WRITERS)
     pages.publish(pages.SCALE, PART, page_table(results), is_full=is_full)
 
 

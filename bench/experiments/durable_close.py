@@ -19,7 +19,6 @@ from bench.report import pages
 from bench.report.figures import Figures, Row, comparison
 from bench.servers.twin_cluster import TwinCluster
 
-PART = "durable-close"
 SIDES, VALUES = ("Hadoop", "hdfsd"), ("true", "false")
 SMALL = Row("java_small", "writing 4 KiB files", "files/s", more_is_better=True)
 LARGE = Row("java_write", "writing 64 MiB files, two threads", "MB/s", more_is_better=True)
@@ -74,7 +73,7 @@ def main() -> None:
     rows = [with_setting(row, value) for row in (SMALL, LARGE) for value in VALUES]
     theirs, ours = (figures.get(name, Figures()) for name in SIDES)
     table = comparison(rows, theirs, ours, DETAILS)
-    pages.publish(pages.BENCHMARKS, PART, table, is_full=options == parser.parse_args([]))
+    pages.show(table)
 
 
 if __name__ == "__main__":

@@ -19,8 +19,6 @@ from bench.report.feature_table import FACTOR_TARGET, FEATURES, Costs, feature_t
 from bench.rounds.call_costs import Meter, compare
 from tests.interop.hadoop import HADOOP, HDFSD
 
-PART = "features"
-
 
 def measure(kind: str, calls_by_feature: Mapping[str, Sequence[str]], turns: int) -> Costs:
     found = {}
@@ -55,7 +53,7 @@ def main() -> None:
         and (calls := [call for call, cost in costs.items() if cost.factor > FACTOR_TARGET])
     }
     table = feature_table(ours, measure(HADOOP, above, options.turns) if above else {})
-    pages.publish(pages.BENCHMARKS, PART, table, is_full=len(ours) == len(FEATURES))
+    pages.show(table)
 
 
 if __name__ == "__main__":

@@ -16,6 +16,7 @@ from statistics import median
 from bench.report import pages
 from bench.report.figures import markdown
 from bench.report.machine_facts import ROOT
+from bench.report.ratio import Ratio
 from tests.interop import hadoop
 
 PART = "first-file"
@@ -66,8 +67,10 @@ def main() -> None:
     lines = []
     for index, row in enumerate(ROWS):
         theirs, ours = (median(found[side][index] for found in rounds) for side in SIDES)
-        lines.append([row, f"{theirs:.1f}", f"{ours:.1f}", f"{ours / theirs:.2f}"])
-    table = markdown(["seconds until", *SIDES, "share of the time"], lines)
+        pairs = enumerate([found[side][index] for side in SIDES] for found in rounds)
+        ratio = Ratio({at: left / right for at, (left, right) in pairs})
+        lines.append([row, f"{theirs:.1f}", f"{ours:.1f}", str(ratio)])
+    table = markdown(["seconds until", *SIDES, "ratio"], lines)
     pages.publish(pages.BENCHMARKS, PART, table, is_full=options == parser.parse_args([]))
 
 

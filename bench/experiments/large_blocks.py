@@ -23,7 +23,6 @@ from bench.servers.single_datanode import REPORTED, DataNode
 from bench.servers.single_namenode import HdfsdSide
 from tests.support.real.c_libraries import compiled
 
-PART = "large-blocks"
 HEADER = (
     *("DataNode", "transfer", "MB/s", "CPU, µs per MB", "GIL held, µs per MB", "beyond idling"),
     "limit with many cores, GB/s, computed",
@@ -83,8 +82,7 @@ def main() -> None:
             for side in [options.only] if options.only else REPORTED:
                 with running(side, nodes, library):
                     lines += measure(side, nodes, client, options.seconds)
-    is_full = options == parser.parse_args([])
-    pages.publish(pages.SCALE, PART, markdown(HEADER, lines), is_full=is_full)
+    pages.show(markdown(HEADER, lines))
 
 
 if __name__ == "__main__":

@@ -27,7 +27,6 @@ from bench.servers.many_files import DIRECTORIES, ManyFiles
 from hdfsd.base.ids import Address
 from hdfsd.minicluster.processes import pss_kib
 
-PART = "large-pair"
 FILES = 30_000_000
 CHECKPOINT_EDITS = 200_000
 OPTIONS = (
@@ -129,17 +128,15 @@ def _seconds_until(is_reached: Callable[[], bool]) -> float:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--files", type=int, default=FILES, help="another number only prints")
+    parser.add_argument("--files", type=int, default=FILES)
     files = parser.parse_args().files
-    if files == FILES:
-        pages.require_plain_installation(pages.SCALE)
     lines, pair = [], LargePair(*OPTIONS, early=False)
     with closing(pair.cluster):
         for line in pair.run(files):
             lines.append(line)
             print(*line, sep=": ", flush=True)
     table = markdown([f"{files:,} files", "measured"], lines)
-    pages.publish(pages.SCALE, PART, table, is_full=files == FILES)
+    pages.show(table)
 
 
 if __name__ == "__main__":

@@ -30,7 +30,6 @@ from tests.support.real.commands import HDFSD
 from tests.support.real.trees import conf_for, root_of
 from tests.support.waiting import wait_for
 
-PART = "mirror-lag"
 CLIENTS = 4
 
 
@@ -107,7 +106,7 @@ def main() -> None:
     options = parser.parse_args()
     titles = ["files", "changes a second", "median lag", "longest lag", "mirror's memory"]
     table = markdown(titles, [measure(options.files, options.rate, options.seconds)])
-    pages.publish(pages.BENCHMARKS, PART, table, is_full=options == parser.parse_args([]))
+    pages.show(table)
 
 
 if __name__ == "__main__":

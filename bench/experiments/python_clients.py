@@ -17,6 +17,7 @@ from typing import Any
 
 from bench.report import pages
 from bench.report.figures import markdown, number
+from bench.report.ratio import ROUNDS_FACTOR, Ratio
 from bench.servers.clusters import HdfsdCluster
 from tests.interop import hadoop
 from tests.interop.hdfs_clients.other_clients import CLIENTS
@@ -54,7 +55,7 @@ def start_clients(stack: ExitStack) -> dict[str, subprocess.Popen[str]]:
     if (lib := hadoop.jars()) is None:
         raise SystemExit("Hadoop's jars or java are missing: run this through make")
     far = HOSTS[DELAY_MS]
-    settings = {"dfs.datanode.synconclose": "false"}
+    settings = {"dfs.datanode.synconclose": "true"}
     cluster = HdfsdCluster(
         "--journalnodes", "1", "--advertise", far, "--owner", str(os.getpid()), settings=settings
     )
@@ -97,24 +98,24 @@ def measure(
         turns = JVM_WARMUP_TURNS if name == "libhdfs" and not delay_ms else 0
         turn(clients[name], delay_ms, work, turns * turn_s)
     rates: dict[str, list[float]] = {name: [] for name in names}
-    for _ in range(rounds):
+    for done in range(ROUNDS_FACTOR * rounds):
+        if done >= rounds and not ratio(rates).is_too_wide:
+            break
         for name in names:
             rates[name].append(ROWS[work][1] * turn(clients[name], delay_ms, work, turn_s))
         names.append(names.pop(0))
     return rates
 
 
-def ratios(rates: Rates) -> list[float]:
+def ratio(rates: Rates) -> Ratio:
     """Returns hdfsd's ratio in each round, against the peer with the higher median."""
     faster = max((rates[name] for name in PEERS), key=median)
-    return [ours / theirs for ours, theirs in zip(rates[OURS], faster, strict=True)]
+    return Ratio({at: ours / faster[at] for at, ours in enumerate(rates[OURS])})
 
 
 def cells(delay_ms: int, work: str, rates: Rates) -> list[str]:
-    each = ratios(rates)
     medians = [number(median(rates[name])) for name in (*PEERS, OURS)]
-    ratio = f"{median(each):.2f}× ({min(each):.2f}–{max(each):.2f})"
-    return [ROWS[work][0], f"{delay_ms} ms", *medians, ratio]
+    return [ROWS[work][0], f"{delay_ms} ms", *medians, str(ratio(rates))]
 
 
 def main() -> None:
@@ -131,7 +132,7 @@ def main() -> None:
             for work in options.rows:
                 rates = measure(clients, delay_ms, work, options.rounds, options.seconds)
                 lines.append(cells(delay_ms, work, rates))
-                found.append(median(ratios(rates)))
+                found.append(ratio(rates).median)
                 print(*lines[-1], sep="  ", flush=True)
     mean = geometric_mean(found)
     table = markdown(["work", "delay", *PEERS, OURS, "ratio to the faster peer"], lines)

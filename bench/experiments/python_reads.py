@@ -14,7 +14,6 @@ from bench.report.feature_table import LISTINGS, SITE_FEATURES, python_table
 from bench.report.machine_facts import ROOT
 from bench.rounds.call_costs import Meter, compare
 
-PART = "python-reads"
 REFERENCE = "659bb9c2"
 """The commit against which the target is set."""
 TREES = {"bare tree": (), "site": tuple(SITE_FEATURES)}
@@ -43,7 +42,7 @@ def main() -> None:
             ):
                 found[tree] = compare(reference, current, LISTINGS, options.turns)
     table = python_table(found, options.reference)
-    pages.publish(pages.BENCHMARKS, PART, table, is_full=options == parser.parse_args([]))
+    pages.show(table)
 
 
 if __name__ == "__main__":

@@ -26,7 +26,6 @@ from bench.report import pages
 from bench.report.figures import markdown
 from bench.servers.single_namenode import HdfsdSide, Side
 
-PART = "serial-reads"
 CONNECTIONS = (64, 256, 2000)
 WARMUP_S = 0.2
 HEADER = (
@@ -111,7 +110,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=5)
     options = parser.parse_args()
     table = measure(options.seconds, options.rounds)
-    pages.publish(pages.SCALE, PART, table, is_full=options == parser.parse_args([]))
+    pages.show(table)
 
 
 if __name__ == "__main__":

@@ -26,7 +26,6 @@ from hdfsd.wire.integers import UINT64_MAX
 from hdfsd.wire.messages import fsimage as pb
 from hdfsd.wire.messages import hdfs
 
-PART = "usage"
 TIME_SHARE_MAX = 0.2
 TOPS, OWNERS = 100, 50
 NOW_MS, BLOCK_BYTES = 1_790_000_000_000, 128 << 20
@@ -160,7 +159,7 @@ def main() -> None:
         " | `hdfsd usage`, MiB | hdfsd's NameNode, MiB | Hadoop's `oiv`, MiB | targets |"
     )
     rows = [head, "|---" * 8 + "|", *(measure(options.files, kind) for kind in KINDS)]
-    pages.publish(pages.SCALE, PART, "\n".join(rows), is_full=options == parser.parse_args([]))
+    pages.show("\n".join(rows))
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ from bench.warehouse.bad_day import BadDay
 from bench.warehouse.history import DAYS, SHAPES, TOP, History
 from bench.warehouse.meter import Meter
 from bench.warehouse.namenode import HadoopStandby, HdfsdStandby, Standby
-from bench.warehouse.table import FULL, LOADED, START, Results, table
+from bench.warehouse.table import FULL, LOADED, START, Results, table, targets
 
 PART = "warehouse"
 SIDES: dict[str, type[Standby]] = {"Hadoop": HadoopStandby, "hdfsd": HdfsdStandby}
@@ -70,6 +70,8 @@ def main() -> None:
         raise SystemExit(f"the NameNodes ended with different numbers of blocks: {left}")
     is_full = options == parser.parse_args([])
     pages.publish(pages.SCALE, PART, table(options.files, sides), is_full=is_full)
+    if not options.only:
+        print(f"\n{targets(*sides.values())}")
 
 
 if __name__ == "__main__":

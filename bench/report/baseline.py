@@ -9,7 +9,7 @@ import json
 from collections.abc import Mapping
 from pathlib import Path
 
-from bench.report.figures import Figures
+from bench.report.figures import Figures, ratio_of
 from bench.report.rows import ALL_ROWS, SWEEP_ROWS
 
 STORED = Path(__file__).resolve().parents[1] / "baseline.json"
@@ -19,12 +19,11 @@ UNSTEADY = ("stall", "java_gap", *(row.key for row in SWEEP_ROWS))
 
 
 def ratios(theirs: Figures, ours: Figures) -> dict[str, float]:
-    """Returns the ratio of the medians for each row that both sides have."""
-    medians = ((row, theirs.median(row.key), ours.median(row.key)) for row in ALL_ROWS)
+    """Returns the median ratio of each row that both sides have."""
     return {
-        row.key: round(row.ratio(left, right), 2)
-        for row, left, right in medians
-        if left is not None and right is not None and row.key not in UNSTEADY
+        row.key: round(ratio.median, 2)
+        for row in ALL_ROWS
+        if row.key not in UNSTEADY and (ratio := ratio_of(row, theirs, ours))
     }
 
 

@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 from math import inf
 from statistics import geometric_mean, median
 
+from bench.report.ratio import Ratio, mean_of
+
 NOT_SEEN = "not seen"
 """The start of a reason that is no failure, because the benchmark only stopped watching."""
 
@@ -64,6 +66,22 @@ class Figures:
             return None
         return median(self.values[key])
 
+    def by_round(self, key: str) -> dict[float, float]:
+        """Returns the median of each round, or nothing if a run has failed. Without the detail
+        `round`, each value is a round."""
+        if self.median(key) is None:
+            return {}
+        values, rounds = self.values[key], dict[float, list[float]]()
+        for at, value in zip(self.details.get((key, "round"), range(len(values))), values):
+            rounds.setdefault(at, []).append(value)
+        return {at: median(turns) for at, turns in rounds.items()}
+
+
+def ratio_of(row: Row, theirs: Figures, ours: Figures, their_key: str = "") -> Ratio:
+    """Compares the rounds that both sides have. `their_key` chooses another row of Hadoop."""
+    left, right = theirs.by_round(their_key or row.key), ours.by_round(row.key)
+    return Ratio({at: row.ratio(left[at], right[at]) for at in left if at in right})
+
 
 def best_of(row: Row, candidates: Mapping[str, Figures]) -> str:
     """Returns the name of the candidate with the best median. If a candidate has failed, it is
@@ -101,7 +119,7 @@ def comparison(
         (
             [
                 *(row.title, value_cell(row, theirs), value_cell(row, ours)),
-                _ratio(row, theirs, ours),
+                str(ratio_of(row, theirs, ours)),
                 *(detail_cell(row, name, theirs, ours) for name in details),
             ]
             for row in rows
@@ -119,8 +137,7 @@ def mean_line(
 ) -> str:
     """Returns a last line for `comparison` with the geometric means of the ratios, also for those
     details that are `costs`. It covers the rows that both sides have, and is empty without any."""
-    medians = ((row, theirs.median(row.key), ours.median(row.key)) for row in rows)
-    ratios = {row.key: row.ratio(left, right) for row, left, right in medians if left and right}
+    ratios = {row.key: ratio for row in rows if (ratio := ratio_of(row, theirs, ours))}
     if not ratios:
         return ""
 
@@ -129,7 +146,7 @@ def mean_line(
 
     cells = [
         *(f"**geometric mean of {len(ratios)} rows**", "", ""),
-        f"**{geometric_mean(ratios.values()):.2f}×**",
+        f"**{mean_of(list(ratios.values()))}**",
         *(f"{geometric_mean(cost_ratios(name)):.2f}×" if name in costs else "" for name in details),
     ]
     return f"\n| {' | '.join(cells)} |"
@@ -144,11 +161,6 @@ def value_cell(row: Row, figures: Figures, *, with_spread: bool = True) -> str:
     runs = figures.values[row.key]
     spread = f" ({number(min(runs))}–{number(max(runs))})" if with_spread and len(runs) > 1 else ""
     return f"{number(value)} {row.unit}{spread}"
-
-
-def _ratio(row: Row, theirs: Figures, ours: Figures) -> str:
-    left, right = theirs.median(row.key), ours.median(row.key)
-    return "" if left is None or right is None else f"{row.ratio(left, right):.2f}×"
 
 
 def detail_cell(row: Row, name: str, theirs: Figures, ours: Figures) -> str:

@@ -1,28 +1,42 @@
-"""Core. The main table, its targets and the README's headline, from the figures of one run."""
+"""Core. The main table, its targets, its chart and the README's headline, from one run."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from statistics import geometric_mean, median
+from collections.abc import Iterable, Mapping, Sequence
+from statistics import median
 from textwrap import fill
 
-from bench.report.figures import Figures, comparison, detail_cell, markdown, mean_line, value_cell
+from bench.report.chart import chart
+from bench.report.figures import (
+    Figures,
+    Row,
+    comparison,
+    detail_cell,
+    markdown,
+    mean_line,
+    value_cell,
+)
+from bench.report.ratio import Ratio, mean_of
 from bench.report.rows import (
     BARE,
     CONNECTION_ROWS,
     GAP_ROW,
     JAVA_DETAILS,
     JAVA_ROWS,
+    MEMORY_ROW,
     OPERATION_COSTS,
     PYTHON,
     SITE,
+    WEAK_ROWS,
     key_in,
+    ratio_in,
 )
 
 LOWEST_TARGET, MEAN_TARGET, MEAN_GOAL, CPU_TARGET = 1.0, 1.6, 2.0, 0.6
 CPU_CASES = ("java_small", "java_spark")
-TITLES = {row.key: row.title for row in JAVA_ROWS}
 WORKLOADS = {SITE: "ratio at the site", BARE: "in the bare tree", PYTHON: "site, no extension"}
+DETAILS = {name: JAVA_DETAILS[name] for name in ("p99_ms", "daemons_us", "jit_percent")}
+IN_README = ("java_stat", "java_small", "java_write", GAP_ROW.key, MEMORY_ROW.key)
 
 
 class MainTable:
@@ -34,115 +48,120 @@ class MainTable:
     def parts(self, measured_with: str) -> dict[str, str]:
         """Returns the parts of docs/reference/benchmarks.md, by their names."""
         sides = self._sides
-        mean = mean_line(JAVA_ROWS, *sides, JAVA_DETAILS, OPERATION_COSTS)
         return {
             "java-client": self._overview(),
-            "java-targets": markdown(("at the site", "target", "measured", "met"), self._targets()),
-            "java-details": comparison(JAVA_ROWS, *sides, JAVA_DETAILS) + mean,
-            "java-cluster": comparison((*CONNECTION_ROWS, GAP_ROW), *sides, OPERATION_COSTS),
-            "java-facts": f"{measured_with}\nRounds: {len(self._rounds())}.",
+            "java-details": self._values((*JAVA_ROWS, *WEAK_ROWS), DETAILS),
+            "java-cluster": comparison((*CONNECTION_ROWS, GAP_ROW, MEMORY_ROW), *sides, {}),
+            "java-facts": measured_with,
         }
 
+    def printed(self) -> list[str]:
+        """Returns the tables that the page leaves out: all details, and the targets."""
+        mean = mean_line(JAVA_ROWS, *self._sides, JAVA_DETAILS, OPERATION_COSTS)
+        return [
+            comparison(JAVA_ROWS, *self._sides, JAVA_DETAILS) + mean,
+            markdown(("at the site", "target", "measured", "met"), self._targets()),
+        ]
+
+    def chart(self) -> str:
+        usual = {row.title: ratio for row, ratio in self._ratios(SITE).items()}
+        return chart(
+            {
+                "Usual work": usual,
+                "Rarer calls, among hdfsd's worst": {
+                    row.title: ratio for row, ratio in self._ratios(SITE, WEAK_ROWS).items()
+                },
+                "Geometric mean of the usual work": {
+                    "with the native extension, as above": self._mean(SITE),
+                    "without it": self._mean(PYTHON),
+                },
+            }
+        )
+
     def headline(self) -> str:
-        """Returns the README's paragraph, or an empty string unless all columns have ratios."""
-        site, bare, python = (list(self._ratios(workload).values()) for workload in WORKLOADS)
-        if not (site and bare and python):
+        """Returns the README's paragraph and table, or an empty string if a mean is missing."""
+        site, python = self._mean(SITE), self._mean(PYTHON)
+        if not (site and python):
             return ""
         text = (
             "At a site with eight users, ACLs, quotas, snapshots, racks, block tokens and the audit"
-            f" log, Hadoop's Java client gets {geometric_mean(site):.2f} times the rate from hdfsd"
-            f" that it gets from Hadoop. That is the geometric mean of {len(site)} kinds of work,"
-            f" whose ratios lie between {min(site):.2f} and {max(site):.2f}. The mean is"
-            f" {geometric_mean(bare):.2f} for the superuser in a bare tree, and"
-            f" {geometric_mean(python):.2f} at the site without the native extension, as"
-            " `pip install .` gives it without Rust."
+            f" log, Hadoop's Java client gets {site.median:.2f} times the rate from hdfsd that it"
+            f" gets from Hadoop. That is the geometric mean of {len(self._ratios(SITE))} kinds of"
+            f" work. It is {python.median:.2f} without the native extension, as `pip install .`"
+            " gives it without Rust."
         )
-        return fill(text, 120)
+        rows = [row for row in (*JAVA_ROWS, GAP_ROW, MEMORY_ROW) if row.key in IN_README]
+        return f"{fill(text, 120)}\n\n{self._values(rows, {})}"
 
     def _overview(self) -> str:
-        theirs, ours = self._sides
-        lines = [
+        def line(title: str, rows: Sequence[Row]) -> list[str]:
+            ratios = {workload: self._mean(workload, rows) for workload in WORKLOADS}
+            cells = (str(ratio) or self._gap(workload, rows) for workload, ratio in ratios.items())
+            return [title, *cells, ", ".join(str(len(one)) for one in ratios.values() if one)]
+
+        lines = [line(row.title, [row]) for row in self._attempted(JAVA_ROWS)]
+        if rows := list(self._ratios(SITE)):
+            mean = line(f"geometric mean of these {len(rows)} rows", rows)
+            lines.append([f"**{cell}**" for cell in mean])
+        for row in self._attempted(WEAK_ROWS):
+            ratio = ratio_in(SITE, row, *self._sides)
+            lines.append([row.title, str(ratio) or self._gap(SITE, [row]), "", "", str(len(ratio))])
+        return markdown(("work", *WORKLOADS.values(), "rounds"), lines)
+
+    def _values(self, rows: Iterable[Row], details: Mapping[str, str]) -> str:
+        lines = (
             [
                 row.title,
-                *(self._ratio_cell(workload, [row.key]) for workload in WORKLOADS),
                 *(value_cell(row, side, with_spread=False) for side in self._sides),
-                detail_cell(row, "jit_percent", theirs, ours),
+                *(detail_cell(row, name, *self._sides) for name in details),
             ]
-            for row in JAVA_ROWS
-            if theirs.has(row.key) or ours.has(row.key)
-        ]
-        if cases := list(self._ratios(SITE)):
-            means = (f"**{self._ratio_cell(workload, cases)}**" for workload in WORKLOADS)
-            lines.append([f"**geometric mean of {len(cases)} rows**", *means, "", "", ""])
-        rates = "Hadoop at the site", "hdfsd at the site"
-        return markdown(("work", *WORKLOADS.values(), *rates, JAVA_DETAILS["jit_percent"]), lines)
+            for row in self._attempted(rows)
+        )
+        return markdown(("at the site", "Hadoop", "hdfsd", *details.values()), lines)
 
     def _targets(self) -> Iterable[Sequence[str]]:
-        if not (ratios := self._ratios(SITE)):
+        if not (mean := self._mean(SITE)):
             return
+        ratios = self._ratios(SITE)
         # A row that has no ratio might have been the lowest.
         is_whole = len(ratios) == len(JAVA_ROWS)
-        lowest, mean = min(ratios, key=ratios.__getitem__), geometric_mean(ratios.values())
+        lowest = min(ratios, key=lambda row: ratios[row].median)
         yield (
-            f"the lowest ratio: {TITLES[lowest]}",
+            f"the lowest ratio: {lowest.title}",
             f"at least {LOWEST_TARGET}×",
-            self._ratio_cell(SITE, [lowest]),
-            verdict(ratios[lowest] >= LOWEST_TARGET) if is_whole else "rows are missing",
+            str(ratios[lowest]),
+            verdict(ratios[lowest].median >= LOWEST_TARGET) if is_whole else "rows are missing",
         )
         yield (
             "the geometric mean",
             f"at least {MEAN_TARGET}×; the goal is {MEAN_GOAL:g}×",
-            self._ratio_cell(SITE, list(ratios)),
-            verdict(mean >= MEAN_TARGET) if is_whole else "rows are missing",
+            str(mean),
+            verdict(mean.median >= MEAN_TARGET) if is_whole else "rows are missing",
         )
-        for case in (case for case in CPU_CASES if case in ratios):
-            theirs, ours = (median(side.details[case, "daemons_us"]) for side in self._sides)
+        for row in (row for row in ratios if row.key in CPU_CASES):
+            theirs, ours = (median(side.details[row.key, "daemons_us"]) for side in self._sides)
             yield (
-                f"the daemons' CPU time: {TITLES[case]}",
+                f"the daemons' CPU time: {row.title}",
                 f"at most {CPU_TARGET} of Hadoop's",
                 f"{ours / theirs:.2f}",
                 verdict(ours / theirs <= CPU_TARGET),
             )
 
-    def _ratio_cell(self, workload: str, cases: Sequence[str]) -> str:
-        """Returns the mean ratio of the cases, and its range in the rounds that have them all."""
+    def _attempted(self, rows: Iterable[Row]) -> list[Row]:
+        return [row for row in rows if any(side.has(row.key) for side in self._sides)]
 
-        def mean(number: float | None) -> float | None:
-            ratios = self._ratios(workload, number)
-            found = [ratios[case] for case in cases if case in ratios]
-            return geometric_mean(found) if len(found) == len(cases) else None
+    def _ratios(self, workload: str, rows: Iterable[Row] = JAVA_ROWS) -> dict[Row, Ratio]:
+        return {row: ratio for row in rows if (ratio := ratio_in(workload, row, *self._sides))}
 
-        if (overall := mean(None)) is None:
-            keys = [key_in(workload, case) for case in cases]
-            has_failed = any(key in side.failures for key in keys for side in self._sides)
-            return "failed" if has_failed else "–"
-        rounds = list(filter(None, map(mean, self._rounds())))
-        spread = f" ({min(rounds):.2f}–{max(rounds):.2f})" if len(rounds) > 1 else ""
-        return f"{overall:.2f}×{spread}"
+    def _mean(self, workload: str, rows: Sequence[Row] = ()) -> Ratio:
+        """Returns the mean of these rows, or else of all that have a ratio at the site."""
+        chosen = rows or self._ratios(SITE)
+        return mean_of([ratio_in(workload, row, *self._sides) for row in chosen])
 
-    def _ratios(self, workload: str, number: float | None = None) -> dict[str, float]:
-        """Returns the ratio of the median rates for each case, in one round or in all."""
-        theirs, ours = self._sides
-        peer = SITE if workload == PYTHON else workload
-        return {
-            case: right / left
-            for case in TITLES
-            if (left := _rate(theirs, key_in(peer, case), number))
-            and (right := _rate(ours, key_in(workload, case), number))
-        }
-
-    def _rounds(self) -> set[float]:
-        details = (side.details.get((case, "round"), ()) for side in self._sides for case in TITLES)
-        return {number for numbers in details for number in numbers}
+    def _gap(self, workload: str, rows: Sequence[Row]) -> str:
+        keys = [key_in(workload, row.key) for row in rows]
+        return "failed" if any(key in one.failures for key in keys for one in self._sides) else "–"
 
 
 def verdict(is_met: bool) -> str:
     return "yes" if is_met else "**no**"
-
-
-def _rate(figures: Figures, key: str, number: float | None) -> float | None:
-    if (overall := figures.median(key)) is None or number is None:
-        return overall
-    turns = zip(figures.values[key], figures.details[key, "round"], strict=True)
-    rates = [rate for rate, its_round in turns if its_round == number]
-    return median(rates) if rates else None

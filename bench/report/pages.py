@@ -11,6 +11,7 @@ from pathlib import Path
 from bench.report.machine_facts import ROOT, brief_facts, is_plain_installation
 
 BENCHMARKS = ROOT / "docs/reference/benchmarks.md"
+CHART = ROOT / "docs/ratios.svg"
 README = ROOT / "README.md"
 SCALE = ROOT / "docs/reference/scale.md"
 JOBS = ROOT / "docs/reference/jobs.md"
@@ -37,10 +38,16 @@ def update(page: Path, parts: Mapping[str, str]) -> None:
     print(f"\nUpdated {page}: {', '.join(parts)}")
 
 
-def publish(page: Path, part: str, table: str, *, is_full: bool) -> None:
-    """Prints a table. After a full run of a plain installation, also writes it into the page."""
+def show(table: str) -> str:
+    """Prints a table above the line that says where it was measured, and returns both."""
     content = paragraphs([table, brief_facts()])
     print(f"\n{content}", flush=True)
+    return content
+
+
+def publish(page: Path, part: str, table: str, *, is_full: bool) -> None:
+    """Prints a table. After a full run of a plain installation, also writes it into the page."""
+    content = show(table)
     if is_full and is_plain_installation():
         update(page, {part: content})
 

@@ -8,15 +8,24 @@ from __future__ import annotations
 from dataclasses import replace
 
 from bench.report import sweep_cases
-from bench.report.figures import Figures, Row, number
+from bench.report.figures import Figures, Row, number, ratio_of
+from bench.report.ratio import Ratio
 
 SITE, BARE, PYTHON = "site", "bare", "python"
 """The columns of the main table: the site, the bare tree, and the site without the extension."""
+PEERS = {SITE: SITE, BARE: BARE, PYTHON: SITE}
+"""The column of Hadoop with which each column of hdfsd is compared."""
 
 
 def key_in(workload: str, case: str) -> str:
     """Returns the key under which a column of the main table stores one of JAVA_ROWS."""
     return case if workload == SITE else case.replace("java", workload)
+
+
+def ratio_in(workload: str, row: Row, theirs: Figures, ours: Figures) -> Ratio:
+    """Returns the ratio of a row in one column of the main table."""
+    own = replace(row, key=key_in(workload, row.key))
+    return ratio_of(own, theirs, ours, key_in(PEERS[workload], row.key))
 
 
 def _rate(key: str, title: str) -> Row:
@@ -49,7 +58,16 @@ CONNECTION_ROWS = tuple(
     for key, count in CONNECTIONS.items()
 )
 GAP_ROW = Row("java_gap", "longest gap between files across `kill -9` of the active NameNode", "s")
-JAVA_ROUND_ROWS = (*JAVA_ROWS, *CONNECTION_ROWS, GAP_ROW)
+MEMORY_ROW = Row("java_memory", "memory of all daemons after their start (PSS)", "MiB")
+WEAK_ROWS = tuple(
+    _rate(f"weak_{case}", sweep_cases.title(case))
+    for case in (
+        *("getLocatedFileInfo", "getBatchedListing"),
+        *("getSnapshottableDirListing", "getSnapshotDiffReport"),
+    )
+)
+"""Calls that are among hdfsd's worst in the sweep. The main table repeats them in longer turns."""
+JAVA_ROUND_ROWS = (*JAVA_ROWS, *WEAK_ROWS, *CONNECTION_ROWS, GAP_ROW, MEMORY_ROW)
 """All rows that are measured on the cluster of the main table."""
 SWEEP_ROWS = tuple(_rate(f"sweep_{case}", sweep_cases.title(case)) for case in sweep_cases.CASES)
 HSYNC_ROW = _rate("java_hsync", "`hsync` of 1 KiB, four threads")
@@ -95,7 +113,7 @@ JAVA_DETAILS = OPERATION_COSTS | {
     "jit_percent": "JIT, % of all CPU time",
 }
 BRIEF_DETAILS = {name: JAVA_DETAILS[name] for name in ("daemons_us", "jit_percent")}
-"""The columns of the page's smaller tables."""
+"""The columns of the sweep's summary."""
 
 BALANCER_ROWS = (
     Row("balancer", "`balancer`: 1 GiB to an empty DataNode at 100 MiB/s, from start to end", "s"),

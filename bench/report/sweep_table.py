@@ -1,11 +1,10 @@
-"""Core. The summary of the sweep for docs/reference/benchmarks.md and the README."""
+"""Core. The summary that the sweep prints after its rows."""
 
 from __future__ import annotations
 
 from statistics import geometric_mean
-from textwrap import fill
 
-from bench.report.figures import Figures, Row, comparison, markdown
+from bench.report.figures import Figures, Row, comparison, markdown, ratio_of
 from bench.report.main_table import verdict
 from bench.report.rows import BRIEF_DETAILS, HSYNC_ROW, SWEEP_ROWS
 
@@ -23,8 +22,8 @@ class SweepTable:
 
     def _ratio(self, row: Row) -> float:
         """Returns 0 for a row that has failed or is missing, because it may be the worst."""
-        left, right = (side.median(row.key) for side in self._sides)
-        return right / left if left and right else 0.0
+        ratio = ratio_of(row, *self._sides)
+        return ratio.median if ratio else 0.0
 
     def tables(self) -> list[str]:
         """Returns the table of the targets, and that of the worst rows and `hsync`."""
@@ -43,11 +42,3 @@ class SweepTable:
             markdown(("the sweep", "target", "measured", "met"), lines),
             comparison(shown, *self._sides, BRIEF_DETAILS),
         ]
-
-    def headline(self) -> str:
-        """Returns the README's sentences, or an empty string unless all rows have ratios."""
-        text = (
-            f"Over all calls that ordinary users make, the mean at the site is {self._mean:.2f}."
-            f" The worst is {self._worst_first[0].title}, with {self._ratios[0]:.2f}."
-        )
-        return fill(text, 120) if self._mean else ""

@@ -58,7 +58,7 @@ class Mode:
     """The number of failovers of each kind per round, in alternating directions."""
     files: int
     """The number of files in the large namespace; 0 skips its rows."""
-    minutes: float = 26.0
+    minutes: float = 35.0
     """The time for the main table, from the start of its clusters to their end."""
     turn_s: float = 1.5
     """The duration of one measurement for the main table."""

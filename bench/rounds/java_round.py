@@ -27,9 +27,11 @@ from bench.report.rows import (
     FURTHER_JAVA_ROWS,
     GAP_ROW,
     JAVA_ROUND_ROWS,
+    MEMORY_ROW,
     PYTHON,
     SITE,
     SWEEP_ROUND_ROWS,
+    WEAK_ROWS,
 )
 from bench.rounds import site_round
 from bench.rounds.cluster_round import Mode
@@ -39,6 +41,8 @@ from bench.servers.twin_cluster import GROUP, USERS, TwinCluster, require_libhad
 
 LAST_ROW_S = 14.0
 """The usual time that one cluster needs for a row of many connections, or for the failovers."""
+WEAK_ROW_S = 55.0
+"""The time for the warm-up and the rounds of one of WEAK_ROWS."""
 STOP_S = 20.0
 SWEEP_SETTINGS = {"dfs.namenode.delegation.token.always-use": "true"}
 SWEEP_WARMUP_S = 4.0
@@ -117,6 +121,8 @@ def measure(figures: Mapping[str, Figures], mode: Mode) -> None:
             sides.append(start(name, TwinCluster("Hadoop", lock_mode=name), found))
         if "hdfsd" in figures:
             sides.append(start("hdfsd", TwinCluster("hdfsd"), figures["hdfsd"]))
+        for side in sides if mode.has(MEMORY_ROW.key) else ():
+            side.figures.add(MEMORY_ROW.key, side.cluster.pss_mib())
         columns = [_column(side, SITE) for side in sides if SITE in mode.workloads]
         if "hdfsd" in figures and PYTHON in mode.workloads:
             slow = start("hdfsd", TwinCluster("hdfsd", extension=False), figures["hdfsd"])
@@ -124,7 +130,11 @@ def measure(figures: Mapping[str, Figures], mode: Mode) -> None:
         columns += [_column(side, BARE) for side in sides if BARE in mode.workloads]
         # The failovers come last, because they kill a warm NameNode.
         last_keys = [key for key in (*CONNECTIONS, GAP_ROW.key) if mode.has(key)]
-        site_round.measure(columns, mode, end_s - len(last_keys) * len(sides) * LAST_ROW_S, save)
+        rates_end_s = end_s - len(last_keys) * len(sides) * LAST_ROW_S
+        weak = [row for row in WEAK_ROWS if mode.has(row.key)]
+        site_round.measure(columns, mode, rates_end_s - len(weak) * WEAK_ROW_S, save)
+        at_site = [column for column in columns if column.workload == SITE]
+        site_round.measure(at_site, mode, rates_end_s, save, weak)
         for key in last_keys:
             if monotonic() > end_s:
                 print(f"no time is left for {key}", flush=True)

@@ -5,11 +5,13 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from itertools import product
 from time import monotonic
 
 from bench.clients.java_client import Rate
 from bench.report.figures import Row
-from bench.report.rows import JAVA_ROWS, SITE, key_in, progress
+from bench.report.ratio import ROUNDS_FACTOR
+from bench.report.rows import JAVA_ROWS, PEERS, SITE, key_in, progress, ratio_in
 from bench.rounds.cluster_round import Mode
 from bench.rounds.turns import Side
 
@@ -18,9 +20,11 @@ LEAD_IN_S = 0.1
 TURN_OVERHEAD_S = 0.65
 """The usual time that a turn needs for its lead-in, its last operations and a sync."""
 WARM_PERCENT = 2.0
+SPARE_ROUNDS = 1.5
+"""The time that the warm-up leaves for rows with too wide a range, in rounds of all rows."""
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class Column:
     """One cluster with one of the workloads SITE, BARE and PYTHON of `bench.report.rows`."""
 
@@ -31,6 +35,7 @@ class Column:
     def run(self, case: str, seconds: float) -> Rate | None:
         """Repeats a case of ClientLoad.java. Records a failure, and then returns None."""
         side, key = self.side, key_in(self.workload, case)
+        case = case.replace("weak_", "sweep_")
         if key not in side.figures.failures:
             with side.recording_failure(key):
                 return side.client.measure(case, side.daemons, min(seconds, LEAD_IN_S), seconds)
@@ -45,7 +50,8 @@ def measure(
     rows: Sequence[Row] = JAVA_ROWS,
 ) -> None:
     """Gives the warm-up all the time before `end_s` that the rounds do not need. Calls `save` after
-    each row, and leaves out a later round of which less than half would fit."""
+    each row, and leaves out a later round of which less than half would fit. Rows with too wide a
+    range then get more rounds."""
     cases = [row.key for row in rows if mode.has(row.key)]
     # The site's second turns have the reverse order, which cancels a drift of the machine's speed.
     turns = [*columns, *(column for column in reversed(columns) if column.workload == SITE)]
@@ -53,7 +59,8 @@ def measure(
     for column in columns:
         for case in cases:
             column.run(case, 0)  # This writes the files, and shows a failure early.
-    warmup_s = min(end_s - monotonic() - mode.rounds * round_s, len(cases) * mode.java_warmup_s)
+    rounds_s = (mode.rounds + SPARE_ROUNDS) * round_s
+    warmup_s = min(end_s - monotonic() - rounds_s, len(cases) * mode.java_warmup_s)
     _warm_up([column for column in columns if column.is_hadoop] or columns[:1], cases, warmup_s)
     for number in range(mode.rounds):
         began_s = monotonic()
@@ -66,6 +73,25 @@ def measure(
                 _take_turn(column, case, number)
             save()
         round_s = monotonic() - began_s
+    for number, row in product(range(mode.rounds, ROUNDS_FACTOR * mode.rounds), rows):
+        if monotonic() > end_s:
+            print("no time is left for the rows with too wide a range", flush=True)
+            return
+        for column in _turns_to_repeat(turns, row):
+            _take_turn(column, row.key, number)
+        save()
+
+
+def _turns_to_repeat(turns: Sequence[Column], row: Row) -> list[Column]:
+    """Returns the turns of both sides of each ratio whose range is too wide."""
+    wide = [
+        column
+        for theirs, ours in product(turns, turns)
+        if theirs.is_hadoop and not ours.is_hadoop and theirs.workload == PEERS[ours.workload]
+        if ratio_in(ours.workload, row, theirs.side.figures, ours.side.figures).is_too_wide
+        for column in (theirs, ours)
+    ]
+    return [column for column in turns if column in wide]
 
 
 def _warm_up(columns: Sequence[Column], cases: Sequence[str], seconds: float) -> None:

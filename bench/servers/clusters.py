@@ -31,10 +31,10 @@ WRITABLE_S = 120.0
 POLL_S = 0.02
 JVM = ("-Xmx1g",)
 EQUAL_SETTINGS = {
-    # Both NameNodes sync their own copy of an edit before they reply, and no DataNode syncs a block
-    # unless the client asks for it.
+    # Both NameNodes sync their own copy of an edit before they reply, and DataNodes sync each
+    # finished block, as with the files of `hdfsd init`.
     "hdfsd.namenode.edits.local-sync.delay": "0",
-    "dfs.datanode.synconclose": "false",
+    "dfs.datanode.synconclose": "true",
     # These are the values of `hdfsd cluster up`.
     "ha.health-monitor.check-interval.ms": "500",
     "ha.health-monitor.connect-retry-interval.ms": "100",

@@ -54,8 +54,8 @@ def test_a_worker_is_calm_after_some_seconds_of_quick_calls(calls: list[Call], c
     ("cause", "takeovers_in_repair_s", "clients"),
     [
         ("active-power", [], ["Java", "hdfsd"]),
-        ("slow-disk", [], ["Java"]),
-        ("slow-disk", [2.0], ["Java", "Java"]),
+        ("namenode-killed", [], ["Java"]),
+        ("namenode-killed", [2.0], ["Java", "Java"]),
         ("flapping", [2.0], []),
     ],
 )

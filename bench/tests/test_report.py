@@ -9,30 +9,21 @@ import subprocess
 import sys
 from dataclasses import replace
 from pathlib import Path
-from types import ModuleType
 
 import pytest
 
-from bench import journal, outages, run, slopes
+from bench import outages, run
 from bench.experiments import (
     age,
-    copies,
     dense,
-    durable_close,
-    features,
     first_file,
-    large_blocks,
-    large_pair,
-    mirror_lag,
     python_clients,
-    python_reads,
-    serial_reads,
-    usage,
     warehouse,
 )
 from bench.report import baseline, pages, raw_results
 from bench.report.figures import Figures, Row, best_of, comparison
 from bench.report.machine_facts import ROOT
+from bench.report.main_table import MainTable
 from bench.report.rows import ALL_ROWS, COSTS
 from bench.servers.striped_cluster import require_isal
 from bench.servers.twin_cluster import require_libhadoop
@@ -100,7 +91,7 @@ def test_the_main_table_ends_with_the_geometric_means_of_the_rows_that_both_side
         theirs.add(key, 100, p50_ms=2, p99_ms=8, daemons_us=6, jit_percent=9)
         ours.add(key, rate, p50_ms=cost, p99_ms=cost, daemons_us=cost, jit_percent=0)
     ours.fail("java_mix", "no reply")
-    last = run.page_parts("java", theirs, ours)["java-details"].splitlines()[-1]
+    last = MainTable(theirs, ours).printed()[0].splitlines()[-1]
     assert (
         last == "| **geometric mean of 2 rows** |  |  | **4.00×** | 1.00× | 4.00× | 3.00× |  |  |"
     )
@@ -120,6 +111,7 @@ def test_a_run_of_the_main_table_keeps_the_other_tables_and_ratios(
     others = page.read_text().partition("<!-- end java-facts -->")[2]
     monkeypatch.setattr(pages, "BENCHMARKS", page)
     monkeypatch.setattr(pages, "README", Path(shutil.copy(pages.README, tmp_path)))
+    monkeypatch.setattr(pages, "CHART", tmp_path / "chart")
     monkeypatch.setattr(pages, "is_plain_installation", lambda: True)
     monkeypatch.setattr(baseline, "STORED", stored)
     monkeypatch.setitem(run.TABLES, "java", replace(run.TABLES["java"], measure=measure))
@@ -127,7 +119,9 @@ def test_a_run_of_the_main_table_keeps_the_other_tables_and_ratios(
     assert run.main() == 0
     assert baseline.read() == {"java_stat": 3.0, "kill": 7.0}
     text = page.read_text()
-    assert "| 100 /s | 300 /s | 3.00× |" in text
+    assert "| 100 /s | 300 /s |" in text
+    assert "at least 1.0×" not in text
+    assert ">3.00×<" in pages.CHART.read_text()
     assert "at most 10 minutes" in text
     assert text.endswith(others)
     assert "gets 3.00 times the rate" in " ".join(pages.README.read_text().split())
@@ -138,7 +132,7 @@ def test_a_run_of_the_main_table_keeps_the_other_tables_and_ratios(
     assert run.main() == 0
     tables, _, facts = page.read_text().partition("<!-- begin java-facts -->")
     assert text.startswith(tables)
-    assert "Measured elsewhere.\nRounds: 1." in facts
+    assert "Measured elsewhere." in facts
 
 
 def test_a_process_without_libhadoop_is_refused() -> None:
@@ -159,7 +153,7 @@ def test_a_coder_other_than_the_expected_one_is_refused() -> None:
 def test_the_table_of_erasure_coding_compares_rates_and_memory() -> None:
     theirs = figures(rebuild_java=50, rebuild_large=200)
     ours = figures(rebuild_java=200, rebuild_large=80)
-    table = run.page_parts("erasure-coding", theirs, ours)["erasure-coding"]
+    table = run.report_of("erasure-coding", theirs, ours)
     assert "Java coder | 50.0 MB/s | 200 MB/s | 4.00× |" in table
     assert "768 MiB | 200 MiB | 80.0 MiB | 2.50× |" in table
 
@@ -187,32 +181,31 @@ def test_an_update_replaces_only_the_named_part(tmp_path: Path) -> None:
 
 
 def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path) -> None:
-    both = Figures(), Figures()
     writers = {
         pages.BENCHMARKS: [
-            *(part for name in run.TABLES for part in run.page_parts(name, *both)),
-            *(one.PART for one in (journal, outages, copies, mirror_lag, first_file)),
-            *(features.PART, python_clients.PART, python_reads.PART, durable_close.PART),
+            *MainTable(Figures(), Figures()).parts(""),
+            *(one.PART for one in (outages, first_file, python_clients)),
         ],
-        pages.README: ["headline", "sweep"],
-        pages.JOBS: [age.JOBS_PART],
-        pages.SCALE: [
-            *(one.PART for one in (age, dense, large_blocks, large_pair, serial_reads)),
-            *(usage.PART, warehouse.PART, slopes.PART),
-        ],
+        pages.README: ["headline"],
+        pages.JOBS: [age.PART],
+        pages.SCALE: [dense.PART, warehouse.PART],
     }
     for page, names in writers.items():
         assert sorted(re.findall(r"<!-- begin (\S+) -->", page.read_text())) == sorted(names)
         pages.update(Path(shutil.copy(page, tmp_path)), dict.fromkeys(names, "table"))
 
 
-@pytest.mark.parametrize("program", [run, slopes])
-def test_a_development_environment_may_not_write_the_pages(
-    program: ModuleType, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_the_tables_of_the_benchmarks_page_come_from_one_commit_and_one_processor() -> None:
+    text = " ".join(pages.BENCHMARKS.read_text().split())
+    found = re.findall(r"Measured on \S+ on (.*?\))(?::| with).*?\b([0-9a-f]{7})", text)
+    assert len(found) == text.count("Measured on")
+    assert len(set(found)) == 1
+
+
+def test_a_development_environment_may_not_write_the_pages(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "argv", ["bench"])
     with pytest.raises(SystemExit, match="only figures of a plain `pip install"):
-        program.main()
+        run.main()
 
 
 def test_the_benchmarks_import_no_development_tool() -> None:

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from defusedxml import ElementTree
+
 from bench.experiments import python_clients
+from bench.report import chart
 from bench.report.feature_table import Cost, feature_table, python_table
 from bench.report.figures import Figures
 from bench.report.main_table import MainTable
+from bench.report.ratio import Ratio, mean_of
 from bench.report.rows import JAVA_ROWS, SWEEP_ROUND_ROWS
 from bench.report.sweep_table import SweepTable
 
@@ -23,7 +27,20 @@ def test_each_column_has_its_own_peer_and_the_range_of_its_rounds() -> None:
     add_rounds(theirs, "bare_stat", 1000)
     add_rounds(ours, "bare_stat", 4000)
     table = MainTable(theirs, ours).parts("")["java-client"]
-    assert "| 2.00× (1.50–3.00) | 4.00× | 0.38× (0.50–0.50) | 200 /s | 400 /s |" in table
+    assert "| 2.00× (1.50–3.00) | 4.00× | 0.50× (0.50–0.50) | 3, 1, 2 |" in table
+
+
+def test_a_mean_takes_only_the_rounds_that_all_rows_have() -> None:
+    mean = mean_of([Ratio({0: 1, 1: 2, 2: 9}), Ratio({0: 4, 1: 8, 2: 1, 3: 100})])
+    assert str(mean) == "3.00× (2.00–4.00)"
+
+
+def test_the_chart_draws_a_lead_of_either_side_equally_long() -> None:
+    ratios = {"`a` < b": Ratio({0: 0.25}), "c": Ratio({0: 4}), "missing": Ratio({})}
+    picture = ElementTree.fromstring(chart.chart({"group": ratios}))
+    bars = {one.get("stroke"): one.get("d") for one in picture if one.get("stroke-width")}
+    assert bars == {chart.OURS: "M560 97H770", chart.THEIRS: "M560 118H350"}
+    assert [one.text for one in picture if one.text][-4:] == ["c", "4.00×", "a < b", "0.25×"]
 
 
 def test_the_targets_of_the_site_need_all_rows() -> None:
@@ -34,7 +51,7 @@ def test_the_targets_of_the_site_need_all_rows() -> None:
         add_rounds(ours, key, 90 if is_slow else 200, cpu_us=7 if is_slow else 5)
 
     def results() -> list[str]:
-        lines = MainTable(theirs, ours).parts("")["java-targets"].splitlines()[2:]
+        lines = MainTable(theirs, ours).printed()[1].splitlines()[2:]
         return [line.strip("| ").split(" | ", 2)[2] for line in lines]
 
     assert results() == ["0.90× | **no**", "1.89× | yes", "0.50 | yes", "0.70 | **no**"]
@@ -64,10 +81,10 @@ def test_the_sweep_names_its_worst_row_and_has_no_mean_after_a_failure() -> None
     for row in SWEEP_ROUND_ROWS:
         add_rounds(theirs, row.key, 100)
         add_rounds(ours, row.key, 80 if row.key == "sweep_getListing:file" else 200)
-    headline = " ".join(SweepTable(theirs, ours).headline().split())
-    assert headline.endswith("is 1.98. The worst is `getListing` (file), with 0.80.")
+    targets, worst = SweepTable(theirs, ours).tables()
+    assert "| 1.98× | yes |" in targets
+    assert worst.splitlines()[2].startswith("| `getListing` (file) | 100 /s | 80.0 /s | 0.80× |")
     ours.fail("sweep_msync", "no reply")
     targets, worst = SweepTable(theirs, ours).tables()
     assert targets.count("| – | **no** |") == 2
     assert worst.splitlines()[2].startswith("| `msync` | 100 /s | failed: no reply |")
-    assert SweepTable(theirs, ours).headline() == ""

@@ -1,4 +1,4 @@
-"""Core. The table of `make bench-warehouse`, with the target of each row."""
+"""Core. The table of `make bench-warehouse`, and the target of each row."""
 
 from __future__ import annotations
 
@@ -32,6 +32,11 @@ def verdict(title: str, theirs: float, ours: float) -> str:
     return f"{target}: {'met' if ours <= limit else '**missed**'}"
 
 
+def targets(theirs: Results, ours: Results) -> str:
+    rows = ([row, verdict(row, cost, ours.costs[row])] for row, cost in theirs.costs.items())
+    return markdown(["row", "target"], rows)
+
+
 def table(files: int, sides: dict[str, Results]) -> str:
     """Formats the results of one side, or of Hadoop and then hdfsd."""
     rows = []
@@ -40,7 +45,7 @@ def table(files: int, sides: dict[str, Results]) -> str:
         waits = (
             f"{side.waits_ms[title]:,.0f}" for side in sides.values() if title in side.waits_ms
         )
-        judged = [f"{costs[1] / costs[0]:.2f}", verdict(title, *costs)] if costs[1:] else ["", ""]
-        rows.append([title, *map(number, costs), *judged, " / ".join(waits)])
-    titles = [f"{files:,} files: CPU time, s", *sides, "ratio", "target", "longest wait, ms"]
+        share = f"{costs[1] / costs[0]:.2f}" if costs[1:] else ""
+        rows.append([title, *map(number, costs), share, " / ".join(waits)])
+    titles = [f"{files:,} files: CPU time, s", *sides, "hdfsd ÷ Hadoop", "longest wait, ms"]
     return markdown(titles, rows)
