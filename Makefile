@@ -450,12 +450,13 @@ dense-packages:
 	@scripts/need ip iproute2 bench-dense cc gcc bench-dense /sbin/mkfs.ext4 e2fsprogs bench-dense \
 	  jcmd default-jdk-headless bench-dense
 
-FURTHER_TABLES := $(addprefix bench-,warehouse dense python-clients first-file outages)
+FURTHER_TABLES := $(addprefix bench-,warehouse dense python-clients first-file)
 
 bench:
 	@scripts/need /usr/lib/$$(uname -m)-linux-gnu/libisal.so.2 libisal2 "Hadoop's native coder"
 	$(BENCH_PYTHON) -m bench.run $(BENCH)
 	$(if $(BENCH),,$(MAKE) -k $(FURTHER_TABLES) BENCH_LIB=$(BENCH_LIB))
+	$(if $(BENCH),,$(MAKE) bench-outages BENCH=--page BENCH_LIB=$(BENCH_LIB))
 
 bench-outages:
 	@scripts/need /usr/share/zookeeper/bin/zkServer.sh zookeeper outages etcd etcd-server outages \

@@ -1,6 +1,6 @@
 """Adapter. `make bench-outages`: measures how long applications stand still when a machine fails.
 
-A run without options, or with only `--page`, writes the main lines of its table into
+A run with only the option `--page` writes the main lines of its table into
 docs/reference/benchmarks.md. It needs root, for network namespaces, and the programs of
 `make test-packages`.
 """
@@ -184,7 +184,7 @@ def main(arguments: Sequence[str]) -> int:
     options = parse_options(arguments)
     if os.geteuid():
         raise SystemExit("the table of outages needs root, for network namespaces")
-    writes_page = set(arguments) <= {"--page"}
+    writes_page = list(arguments) == ["--page"]
     if writes_page:
         pages.require_plain_installation(pages.BENCHMARKS)
     runs = [run for run in chosen_runs(options) for _ in range(options.rounds)]

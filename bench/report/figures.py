@@ -67,8 +67,8 @@ class Figures:
         return median(self.values[key])
 
     def by_round(self, key: str) -> dict[float, float]:
-        """Returns the median of each round, or nothing if a run has failed. Without the detail
-        `round`, each value is a round."""
+        """Returns the median of each round, or nothing if a run has failed. If the values have no
+        numbers of rounds, each counts as a round."""
         if self.median(key) is None:
             return {}
         values, rounds = self.values[key], dict[float, list[float]]()

@@ -51,16 +51,17 @@ class MainTable:
         return {
             "java-client": self._overview(),
             "java-details": self._values((*JAVA_ROWS, *WEAK_ROWS), DETAILS),
-            "java-cluster": comparison((*CONNECTION_ROWS, GAP_ROW, MEMORY_ROW), *sides, {}),
+            "java-cluster": comparison((GAP_ROW, MEMORY_ROW), *sides, {}),
             "java-facts": measured_with,
         }
 
     def printed(self) -> list[str]:
-        """Returns the tables that the page leaves out: all details, and the targets."""
+        """Returns the tables that the page leaves out: details, targets and many connections."""
         mean = mean_line(JAVA_ROWS, *self._sides, JAVA_DETAILS, OPERATION_COSTS)
         return [
             comparison(JAVA_ROWS, *self._sides, JAVA_DETAILS) + mean,
             markdown(("at the site", "target", "measured", "met"), self._targets()),
+            comparison(CONNECTION_ROWS, *self._sides, OPERATION_COSTS),
         ]
 
     def chart(self) -> str:
@@ -84,8 +85,9 @@ class MainTable:
         if not (site and python):
             return ""
         text = (
-            "At a site with eight users, ACLs, quotas, snapshots, racks, block tokens and the audit"
-            f" log, Hadoop's Java client gets {site.median:.2f} times the rate from hdfsd that it"
+            "At a test site with eight users, ACLs, quotas, snapshots, racks, block tokens and the"
+            " audit log, Hadoop's Java client"
+            f" gets {site.median:.2f} times the rate from hdfsd that it"
             f" gets from Hadoop. That is the geometric mean of {len(self._ratios(SITE))} kinds of"
             f" work. It is {python.median:.2f} without the native extension, as `pip install .`"
             " gives it without Rust."

@@ -14,7 +14,7 @@ ROUNDS_FACTOR = 3
 
 @dataclass(frozen=True, slots=True)
 class Ratio:
-    """How many times better hdfsd is. Without any round, a ratio is false and has no figures."""
+    """How many times better hdfsd is. A ratio without rounds is falsy, and has no median."""
 
     by_round: Mapping[float, float]
 
