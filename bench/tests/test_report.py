@@ -108,7 +108,7 @@ def test_a_run_of_the_main_table_keeps_the_other_tables_and_ratios(
 
     page, stored = Path(shutil.copy(pages.BENCHMARKS, tmp_path)), tmp_path / "baseline.json"
     stored.write_text('{"java_stat": 0.5, "kill": 7.0}')
-    others = page.read_text().partition("<!-- end java-facts -->")[2]
+    others = page.read_text().partition("<!-- end java-cluster -->")[2]
     monkeypatch.setattr(pages, "BENCHMARKS", page)
     monkeypatch.setattr(pages, "README", Path(shutil.copy(pages.README, tmp_path)))
     monkeypatch.setattr(pages, "CHART", tmp_path / "chart")
@@ -130,8 +130,8 @@ def test_a_run_of_the_main_table_keeps_the_other_tables_and_ratios(
     monkeypatch.setitem(run.TABLES, "java", replace(run.TABLES["java"], measure=None))
     monkeypatch.setattr(sys, "argv", ["bench", "--from-raw", str(tmp_path / "raw")])
     assert run.main() == 0
-    tables, _, facts = page.read_text().partition("<!-- begin java-facts -->")
-    assert text.startswith(tables)
+    facts, _, tables = page.read_text().partition("<!-- end java-facts -->")
+    assert text.endswith(tables)
     assert "Measured elsewhere." in facts
 
 
