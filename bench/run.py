@@ -189,12 +189,15 @@ def mode_of(options: argparse.Namespace) -> Mode:
     )
 
 
-def report_of(name: str, theirs: Figures, ours: Figures, main_facts: str = "") -> str:
+def report_of(
+    name: str, theirs: Figures, ours: Figures, main_facts: str = "", mode: Mode = FULL
+) -> str:
     """Returns what is printed for one of TABLES."""
     if name == "java":
         main_table = MainTable(theirs, ours)
         return pages.paragraphs([*main_table.printed(), *main_table.parts(main_facts).values()])
-    rows = comparison(TABLES[name].rows, theirs, ours, TABLES[name].details)
+    chosen = [row for row in TABLES[name].rows if mode.has(row.key)]
+    rows = comparison(chosen, theirs, ours, TABLES[name].details)
     summary = SweepTable(theirs, ours).tables() if name == "sweep" else []
     return pages.paragraphs([rows, *summary, brief_facts()])
 
@@ -231,7 +234,7 @@ def main() -> int:
         with table.jars():
             if not options.from_raw:
                 table.measure(sides, mode)
-            report.append(report_of(name, theirs, ours, main_facts))
+            report.append(report_of(name, theirs, ours, main_facts, mode))
         print(f"\n{name}: {monotonic() - began:.0f} s\n\n{report[-1]}", flush=True)
         if pages.is_page(output):
             if name == "java":

@@ -158,6 +158,13 @@ def test_the_table_of_erasure_coding_compares_rates_and_memory() -> None:
     assert "768 MiB | 200 MiB | 80.0 MiB | 2.50× |" in table
 
 
+def test_only_the_chosen_rows_are_printed() -> None:
+    side, mode = figures(put=10, memory=500), replace(run.FULL, rows=frozenset({"put"}))
+    table = run.report_of("cluster", side, side, mode=mode)
+    assert "10.0 /s" in table
+    assert "500 MiB" not in table
+
+
 def test_a_regression_is_a_lower_ratio_not_a_slower_machine() -> None:
     stored = baseline.ratios(figures(stat=100, load=4), figures(stat=400, load=1))
     theirs = figures(stat=10, load=40)
