@@ -21,7 +21,6 @@ from bench.report.figures import markdown
 from bench.servers.single_namenode import HadoopSide, HdfsdSide
 from tests.support.aged.history import History
 
-PART = "jobs"
 JOB_COLUMNS = ("job", "size", "one round, ms", "longest hold of the loop, ms")
 
 
@@ -45,12 +44,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", choices=("age", "jobs", "growth"), help="measure only this")
     parser.add_argument("--minutes", type=int, default=20, help="the time for --only growth")
-    parser.add_argument(
-        "--scale",
-        type=float,
-        default=1,
-        help="a factor for sizes and times; other values than 1 only print",
-    )
+    parser.add_argument("--scale", type=float, default=1, help="a factor for sizes and times")
     options = parser.parse_args()
     if options.only == "growth":
         if options.minutes <= growth.SETTLED_MINUTES:
@@ -62,11 +56,9 @@ def main() -> None:
             images.compare(History(round(1_000_000 * scale)), (HdfsdSide, HadoopSide), rounds=3),
             clusters.compare(History(round(100_000 * scale)), seconds=600 * scale, rounds=5),
         )
-        table = markdown(COLUMNS, _printed(row.cells() for row in compared))
-        pages.show(table)
+        pages.show(markdown(COLUMNS, _printed(row.cells() for row in compared)))
     if options.only != "age":
-        table = markdown(JOB_COLUMNS, _printed(job_rows(scale)))
-        pages.publish(pages.JOBS, PART, table, is_full=scale == 1)
+        pages.show(markdown(JOB_COLUMNS, _printed(job_rows(scale))))
 
 
 if __name__ == "__main__":

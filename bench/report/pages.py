@@ -14,7 +14,6 @@ BENCHMARKS = ROOT / "docs/reference/benchmarks.md"
 CHART = ROOT / "docs/ratios.svg"
 README = ROOT / "README.md"
 SCALE = ROOT / "docs/reference/scale.md"
-JOBS = ROOT / "docs/reference/jobs.md"
 
 
 def require_plain_installation(page: Path) -> None:

@@ -13,13 +13,7 @@ from pathlib import Path
 import pytest
 
 from bench import outages, run
-from bench.experiments import (
-    age,
-    dense,
-    first_file,
-    python_clients,
-    warehouse,
-)
+from bench.experiments import dense, first_file, python_clients, warehouse
 from bench.report import baseline, pages, raw_results
 from bench.report.figures import Figures, Row, best_of, comparison
 from bench.report.machine_facts import ROOT
@@ -194,7 +188,6 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
             *(one.PART for one in (outages, first_file, python_clients)),
         ],
         pages.README: ["headline"],
-        pages.JOBS: [age.PART],
         pages.SCALE: [dense.PART, warehouse.PART],
     }
     for page, names in writers.items():
@@ -202,8 +195,8 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
         pages.update(Path(shutil.copy(page, tmp_path)), dict.fromkeys(names, "table"))
 
 
-def test_the_tables_of_the_benchmarks_page_come_from_one_commit_and_one_processor() -> None:
-    text = " ".join(pages.BENCHMARKS.read_text().split())
+def test_all_published_tables_come_from_one_commit_and_one_processor() -> None:
+    text = " ".join((pages.BENCHMARKS.read_text() + pages.SCALE.read_text()).split())
     found = re.findall(r"Measured on \S+ on (.*?\))(?::| with).*?\b([0-9a-f]{7})", text)
     assert len(found) == text.count("Measured on")
     assert len(set(found)) == 1
