@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import JournalNotFormatted, RemoteFault
+from hdfsd.journal.layout import INVENTORY
 from hdfsd.wire.messages import Message, hdfs_server, qjournal
 from tests.interop.journals import HADOOP, HDFSD, JournalNodes, RawWriter, journal_nodes
 
@@ -150,5 +151,8 @@ def test_one_dies_in_the_middle_and_the_other_undoes_it(
             nodes.kill("jn0")
             nodes.start("jn0")
         assert writer.manifest() == [(1, 5)]
-        assert files(nodes, "current") == before
+        after = files(nodes, "current")
+        if second == HDFSD:
+            del after[INVENTORY]  # hdfsd adds this file to a journal that Hadoop has written.
+        assert after == before
         assert writer.state().lastPromisedEpoch == 4
