@@ -5,10 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.interop.hadoop import (
-    HADOOP,
-    Hadoop,
-)
+from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
 from tests.support.real.namenode_pair import NameNodePair
 
 pytestmark = [pytest.mark.interop, pytest.mark.soak, pytest.mark.timeout(600)]
@@ -39,7 +36,12 @@ def test_the_edits_move_from_kind_to_kind(hadoop: Hadoop) -> None:
     pair.check_and_write("/hadoop-alone", kind=HADOOP).kill()
 
     pair.journal = pair.quorum
-    assert "its edits were moved to another place" in pair.last_words("nn2")
+    pair.start("nn2", kind=HDFSD)
+    with pair.processes["nn2"] as standby:
+        reason = "its edits were moved to another place"
+        standby.wait_for(reason, lambda: pair.becomes_active("nn2") or reason in pair.log("nn2"))
+        assert not pair.becomes_active("nn2")
+        assert pair.is_running("nn2")
     assert "epoch: -9223372036854775808" in pair.last_words("nn2", HADOOP)
     pair.prepare("nn1", "-initializeSharedEdits", "-force", kind=HADOOP)
     pair.check_and_write("/hadoop-with-journalnodes-again", kind=HADOOP)
