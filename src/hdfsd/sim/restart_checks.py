@@ -127,10 +127,11 @@ def _blocks(state: NameNodeState) -> Facts:
     inode_ids = {ns.ids[row] for row in saved_snapshots.all_rows(ns)}
     lasts = (ns.blocks.last(row) for row, record in ns.open_files.items() if record.last_open)
     written = {last.block_id for last in lasts if last} | ns.snapshots.unfinished_blocks.keys()
+    unowned = set(state.blocks.edits.unowned)
     for row in blocks.rows():
         block, inode_id = blocks.block(row), blocks.inode_id(row)
-        if inode_id not in inode_ids:
-            continue  # Its tree is deleted, and waits to be freed.
+        if inode_id not in inode_ids or block.block_id in unowned:
+            continue  # A deletion or truncation has dropped the block, which waits to be freed.
         name, construction = f"blk_{block.block_id}", blocks.open.get(row)
         policy = blocks.policy_of_file(inode_id).name
         yield f"the owner of {name}", (inode_id, block.gen_stamp, blocks.layout(row), policy)

@@ -6,13 +6,17 @@ from collections import Counter
 
 import pytest
 
-from hdfsd.base.ids import TxId
+from hdfsd.base.ids import Block, BlockId, GenStamp, TxId
+from hdfsd.editlog import ops
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.restart_checks import restarted, state_differences
+from tests.support.fakes.small_namenode import HandlerRig
 from tests.support.random_features import WEIGHTS, FeatureWalk
+from tests.support.random_snapshots import OWNER
+from tests.support.sizes import SetSizes
 
 CHECKPOINTS, STEPS = 12, 25
 KEYS = (
@@ -71,3 +75,22 @@ def test_a_difference_in_derived_state_is_described() -> None:
     found = state_differences(running, loaded)
     assert found.startswith(f"the replication of blk_{block_id} is ")
     assert found.endswith("but 9 after a restart")
+
+
+def test_only_blocks_that_a_file_has_lost_may_wait_to_be_freed(set_sizes: SetSizes) -> None:
+    set_sizes(removed_blocks_step=1)
+    running = HandlerRig(active=False).state
+    blocks = tuple(Block(BlockId((1 << 30) + n), 100, GenStamp(1001)) for n in range(4))
+    for op in (
+        ops.AddOp(16386, "/f", 3, 1, 1, 100, (), OWNER, (), (), "c", "m", False, 0, 0),
+        ops.CloseOp(0, "/f", 3, 1, 1, 100, blocks, OWNER),
+        ops.TruncateOp("/f", "c", "m", 100, 2, None),
+    ):
+        running.replay(op, TxId(running.applied_txid + 1), 0)
+    loaded = from_image(running)
+    assert running.blocks.edits.unowned
+    assert state_differences(running, loaded) == ""
+
+    kept = blocks[0].block_id
+    running.blocks.edits.disown([kept])
+    assert state_differences(running, loaded).startswith(f"the owner of blk_{kept} is None")
