@@ -26,9 +26,9 @@ _PATIENT = ("syncLimit=300", "forceSync=no", "preAllocSize=64")
 
 
 @contextmanager
-def client_at(address: str) -> Iterator[KazooClient]:
+def client_at(address: str, seconds: float = PATIENCE_S) -> Iterator[KazooClient]:
     client = KazooClient(address)
-    client.start(PATIENCE_S)
+    client.start(seconds)
     try:
         yield client
     finally:

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import os
 import shutil
+import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 
 from kazoo.exceptions import ConnectionLoss
+from kazoo.handlers.threading import KazooTimeoutError
 
 from tests.support.real.mini_cluster import SMALL
 from tests.support.real.processes import Processes
@@ -19,6 +21,8 @@ from tests.system.spare_parts.table import Cell, Moment, State, at_both_moments
 UNREACHABLE = "zookeeper-unreachable"
 REFILL = ("stop it", "move version-2 out of its dataDir", "start it")
 PARENT = "/hadoop-ha"
+ELECTION_S = 30
+"""This is longer than `initLimit`, after which a leader without followers gives up."""
 
 
 class ZooKeeperMember(LockMember):
@@ -66,8 +70,10 @@ class ZooKeeperMember(LockMember):
         self.change()
 
     def change(self) -> None:
-        with client_at(self.ensemble.address(NAMES[0])) as client, suppress(ConnectionLoss):
-            client.create("/change", os.urandom(8192), ephemeral=True, sequence=True)
+        address, data = self.ensemble.address(NAMES[0]), os.urandom(8192)
+        with suppress(ConnectionLoss, KazooTimeoutError), client_at(address, ELECTION_S) as client:
+            created = client.create_async("/change", data, ephemeral=True, sequence=True)
+            created.get(timeout=ELECTION_S)
 
     def damage(self) -> None:
         zero_sector(self.ensemble.newest(LAST, "log"))
@@ -78,6 +84,21 @@ class ZooKeeperMember(LockMember):
             self.restart_controllers()
         else:
             super().spoil(state, moment)
+        if state in (State.READ_ONLY, State.FULL):
+            self._stop_if_it_blocks_the_election()
+
+    def _stop_if_it_blocks_the_election(self) -> None:
+        """Follows the advice in docs/operators/failover.md. A server that can't write still votes.
+        It may elect the other two in turn, and each then waits in vain for it to follow."""
+        deadline = time.monotonic() + ELECTION_S
+
+        def others_serve() -> bool:
+            return all(map(self.ensemble.mode, NAMES[:-1]))
+
+        self.processes.wait_for("a leader", lambda: others_serve() or time.monotonic() > deadline)
+        if not others_serve():
+            self.processes.kill(LAST)
+            self.ensemble.leader()
 
     def actions(self) -> Mapping[str, Callable[[], object]]:
         cure = (lambda: self.processes.kill(LAST), lambda: shutil.rmtree(self.data), self.launch)
