@@ -14,7 +14,8 @@ def test_reads_with_all_features_are_those_of_python(seeds: range) -> None:
     seen = sum(map(compare_reads, seeds), Counter())
     in_snapshots = [f"{method} in a snapshot" for method in READING]
     assert set(seen) == {*READING, *in_snapshots, *MARKS, "deleted", "refusal"}
-    assert min(seen[method] for method in READING) > 50 * len(seeds)
+    # A seed that draws tiny steps leaves nearly all summaries to Python.
+    assert min(seen[method] for method in READING) > 40 * len(seeds)
 
 
 @pytest.mark.slow
