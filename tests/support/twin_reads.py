@@ -179,7 +179,7 @@ class _Comparison:
         frames = [frame_of(method, one.SerializeToString(), n) for n, one in enumerate(requests)]
         before = node.answered_natively[method]
         replies = await node.exchange(await node.connect(user), frames)
-        # Later calls overtake a summary that waits for the cleanup of a deleted snapshot.
+        # Later calls overtake a content summary that waits for the cleanup of a deleted snapshot.
         replies.sort(key=lambda reply: reply.call_id)
         is_native = node.answered_natively[method] - before == len(frames)
         for path, request, reply in zip(paths, requests, replies, strict=True):

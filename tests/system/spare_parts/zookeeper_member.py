@@ -22,7 +22,7 @@ UNREACHABLE = "zookeeper-unreachable"
 REFILL = ("stop it", "move version-2 out of its dataDir", "start it")
 PARENT = "/hadoop-ha"
 ELECTION_S = 30
-"""This is longer than `initLimit`, after which a leader without followers gives up."""
+"""This is longer than `initLimit` ticks (20 s), after which a leader without followers gives up."""
 
 
 class ZooKeeperMember(LockMember):
@@ -89,7 +89,7 @@ class ZooKeeperMember(LockMember):
 
     def _stop_if_it_blocks_the_election(self) -> None:
         """Follows the advice in docs/operators/failover.md. A server that can't write still votes.
-        It may elect the other two in turn, and each then waits in vain for it to follow."""
+        It may vote for the other two in turn, and each then waits in vain for it to follow."""
         deadline = time.monotonic() + ELECTION_S
 
         def others_serve() -> bool:
