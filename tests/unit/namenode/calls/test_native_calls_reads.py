@@ -9,13 +9,16 @@ pytestmark = pytest.mark.usefixtures("extension")
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 80), marks=pytest.mark.soak)])
-def test_reads_with_all_features_are_those_of_python(seeds: range) -> None:
+@pytest.mark.parametrize(
+    ("seeds", "answers_min"),
+    [(range(6), 50), pytest.param(range(6, 80), 40, marks=pytest.mark.soak)],
+)
+def test_reads_with_all_features_are_those_of_python(seeds: range, answers_min: int) -> None:
     seen = sum(map(compare_reads, seeds), Counter())
     in_snapshots = [f"{method} in a snapshot" for method in READING]
     assert set(seen) == {*READING, *in_snapshots, *MARKS, "deleted", "refusal"}
     # A seed that draws tiny steps leaves nearly all summaries to Python.
-    assert min(seen[method] for method in READING) > 40 * len(seeds)
+    assert min(seen[method] for method in READING) > answers_min * len(seeds)
 
 
 @pytest.mark.slow
