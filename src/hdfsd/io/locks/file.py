@@ -6,8 +6,8 @@ holder's data, which is valid only while the lock is held. The breadcrumb is a f
 Nothing here has to survive the machine, because all NameNodes run on it.
 
 A waiting process deletes the file if its holder has not renewed it for ten seconds (R8). If the
-file is replaced, also by a restored backup, the holder moves its lock to the new one unless another
-process has locked that.
+file is deleted or restored from a backup, the holder locks and writes it again. Waiting processes
+leave it the same ten seconds for that.
 """
 
 from __future__ import annotations
@@ -91,13 +91,16 @@ class FileLockCoordination:
             self._check_later()
         self._data = data
         try:
-            os.ftruncate(self._held, 0)
-            os.pwrite(self._held, data, 0)
-            renew(self._directory, os.fstat(self._held))
+            self._write_holder(self._held)
         except OSError as error:
             self._release()
             raise StorageError(f"{self._lock_path}: {error}") from error
         return True
+
+    def _write_holder(self, descriptor: int) -> None:
+        os.ftruncate(descriptor, 0)
+        os.pwrite(descriptor, self._data, 0)
+        renew(self._directory, os.fstat(descriptor))
 
     async def rehearse(self) -> None:
         try:
@@ -205,25 +208,26 @@ class FileLockCoordination:
             self._renewer.post(partial(renew, self._directory, os.fstat(self._held)))
 
     def _follow_file(self) -> bool:
-        """Locks the file that has replaced the held one, because others would find it free. Returns
-        False if another process was faster."""
+        """Locks and writes the file again if it was replaced, deleted or overwritten. If that
+        fails, for example because another process was faster, the session expires and the result is
+        False."""
         assert self._held is not None, "the check outlasted the lock"
         try:
-            if os.path.samestat(os.fstat(self._held), self._lock_path.stat()):
-                return True
             descriptor = self._open_lock()
-        except (OSError, StorageError):
-            return True  # The new file is not there yet.
+        except StorageError:
+            return True  # A restore may be replacing the directory.
         try:
-            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            os.ftruncate(descriptor, 0)
-            os.pwrite(descriptor, self._data, 0)
+            if not os.path.sameopenfile(descriptor, self._held):
+                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                self._held, descriptor = descriptor, self._held
+            elif os.pread(self._held, CONTENT_BYTES_MAX, 0) == self._data:
+                return True
+            self._write_holder(self._held)
         except OSError:
-            os.close(descriptor)
             self._on_session(SessionState.EXPIRED)
             return False
-        os.close(self._held)
-        self._held = descriptor
+        finally:
+            os.close(descriptor)  # Closing a replaced file wakes the processes that wait for it.
         # After a reconnection, the elector writes its breadcrumb again.
         self._on_session(SessionState.SUSPENDED)
         self._on_session(SessionState.CONNECTED)
@@ -258,19 +262,24 @@ class FileLockCoordination:
     def _watch_holder(
         self, waiter: threading.Thread, lock: os.stat_result, loop: asyncio.AbstractEventLoop
     ) -> None:
-        """Deletes the file of a holder that has stopped renewing it, and reports a new file. This
-        thread counts its own checks, so a pause of the whole machine deposes nobody."""
+        """Deletes the file of a holder that has stopped renewing it, and reports that. A new file
+        counts as a missed renewal, which gives a healthy holder the time to lock it. This thread
+        counts its own checks, so a pause of the whole machine deposes nobody."""
         last, missed = None, 0
         while self._waiter is waiter and not loop.is_closed():
             with suppress(OSError, StorageError):  # A restore may be replacing the directory.
+                os.close(self._open_lock())  # This creates the file again if it was deleted.
                 found = self._lock_path.stat()
-                if not os.path.samestat(found, lock):
-                    _report(loop, self._changed)
-                    return
+                is_new = not os.path.samestat(found, lock)
                 renewal = last_renewal(self._directory, found)
-                last, missed = renewal, missed + 1 if renewal and renewal == last else 0
-                if missed >= MISSED_RENEWALS_MAX and self._on_change is not None:
-                    self._depose(last)
+                is_missed = is_new or (renewal is not None and renewal == last)
+                last, missed = renewal, missed + 1 if is_missed else 0
+                if missed >= MISSED_RENEWALS_MAX:
+                    if is_new:
+                        _report(loop, self._changed)
+                        return
+                    if self._on_change is not None:
+                        self._depose(last)
             time.sleep(CHECK_S)
 
     def _depose(self, renewal: str | None) -> None:

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import ConnectFailed, OutcomeUnknown, StorageError
-from hdfsd.io.locks.file import FileLockCoordination
-from hdfsd.ports.coordination import SessionState
+from hdfsd.io.locks.file import LOCK_NAME, FileLockCoordination
+from hdfsd.ports.coordination import LockView, SessionState
 
 HOLDER = """
 import asyncio, sys
@@ -208,22 +208,57 @@ def test_a_file_where_the_directory_should_be(tmp_path: Path) -> None:
     asyncio.run(story())
 
 
-def test_the_holder_locks_a_file_that_replaces_its_own(tmp_path: Path) -> None:
-    async def story() -> None:
-        one, two = FileLockCoordination(str(tmp_path)), FileLockCoordination(str(tmp_path))
+def replace_file(lock: Path) -> None:
+    lock.with_name("backup").write_bytes(b"two")
+    lock.with_name("backup").replace(lock)
+
+
+def overwrite_file(lock: Path) -> None:
+    lock.write_bytes(b"two")
+
+
+@pytest.mark.parametrize("harm", [replace_file, overwrite_file, Path.unlink])
+def test_the_holder_repairs_a_restored_or_deleted_file(
+    tmp_path: Path, harm: Callable[[Path], None]
+) -> None:
+    async def story(one: FileLockCoordination, two: FileLockCoordination) -> None:
         states: asyncio.Queue[SessionState] = asyncio.Queue()
         await one.open(states.put_nowait)
-        await two.open(lambda _: None)
         assert await one.try_lock(b"one")
-        (tmp_path / "backup").write_bytes(b"two")
-        (tmp_path / "backup").replace(tmp_path / "ActiveStandbyElectorLock")
+        harm(tmp_path / LOCK_NAME)
         assert [(await states.get()).name for _ in range(3)][1:] == ["SUSPENDED", "CONNECTED"]
-        assert not await two.try_lock(b"two")
+        assert await two.read_lock() == LockView(b"one", False)
         await one.close()
         assert await two.try_lock(b"two")
-        await two.close()
 
-    asyncio.run(story())
+    play(tmp_path, story)
+
+
+@pytest.fixture
+def paused_holder(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Stops the holder's periodic checks, and makes those of a waiting process frequent."""
+    monkeypatch.setattr("hdfsd.io.locks.file.CHECK_S", 0.001)
+    monkeypatch.setattr(FileLockCoordination, "_keep_lock", lambda self: None)
+
+
+@pytest.mark.usefixtures("paused_holder")
+def test_a_waiting_process_leaves_a_restored_file_to_the_holder(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hdfsd.io.locks.file.MISSED_RENEWALS_MAX", 10**9)
+
+    async def story(one: FileLockCoordination, two: FileLockCoordination) -> None:
+        assert await one.try_lock(b"one")
+        changed = asyncio.Event()
+        await two.read_lock(changed.set)
+        replace_file(tmp_path / LOCK_NAME)
+        await asyncio.sleep(0.2)
+        assert not changed.is_set()
+        assert await one.read_lock() == LockView(b"one", True)
+        await changed.wait()
+        assert not await two.try_lock(b"two")
+
+    play(tmp_path, story)
 
 
 def test_a_lock_whose_holder_cannot_be_written_stays_free(tmp_path: Path) -> None:
@@ -240,16 +275,17 @@ def test_a_lock_whose_holder_cannot_be_written_stays_free(tmp_path: Path) -> Non
     play(tmp_path, story)
 
 
+@pytest.mark.usefixtures("paused_holder")
+@pytest.mark.parametrize("harm", [None, replace_file, Path.unlink])
 def test_a_holder_that_stops_renewing_can_no_longer_write(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, harm: Callable[[Path], None] | None
 ) -> None:
-    monkeypatch.setattr("hdfsd.io.locks.file.CHECK_S", 0.001)
-    monkeypatch.setattr(FileLockCoordination, "_keep_lock", lambda self: None)
-
     async def story(one: FileLockCoordination, two: FileLockCoordination) -> None:
         assert await one.try_lock(b"one")
         changed = asyncio.Event()
         await two.read_lock(changed.set)
+        if harm is not None:
+            harm(tmp_path / LOCK_NAME)
         await changed.wait()
         assert await two.try_lock(b"two")
         with pytest.raises(ConnectFailed, match="has taken the lock"):
