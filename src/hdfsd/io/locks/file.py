@@ -5,9 +5,9 @@ processes sleep in the kernel, in a thread, and wake within a millisecond. The f
 holder's data, which is valid only while the lock is held. The breadcrumb is a file next to it.
 Nothing here has to survive the machine, because all NameNodes run on it.
 
-A waiting process deletes the file if its holder has not renewed it for ten seconds (R8). If the
-file is deleted or restored from a backup, the holder locks and writes it again. Waiting processes
-leave it the same ten seconds for that.
+A waiting process deletes the file if its holder has not renewed it for ten seconds (R8). If an
+operator deletes the file or restores it from a backup, the holder locks and writes it again.
+Waiting processes give the holder ten seconds to do so.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 
-from hdfsd.base.errors import ConnectFailed, CorruptData, OutcomeUnknown, StorageError
+from hdfsd.base.errors import ConnectFailed, CorruptData, HdfsdError, OutcomeUnknown, StorageError
 from hdfsd.io.files.worker import Worker
 from hdfsd.io.locks.file_renewals import last_renewal, renew
 from hdfsd.ports.coordination import Breadcrumb, LockView, SessionState
@@ -55,6 +55,9 @@ class FileLockCoordination:
         self._on_session: Callable[[SessionState], None] = lambda _: None
         self._check: asyncio.TimerHandle | None = None
         self._data = b""
+        self._is_missing = False
+        """Whether the holder's last check found no lock file."""
+        self._had_directory = False
         self._renewer = Worker("file lock renewals")
 
     async def open(self, on_session: Callable[[SessionState], None]) -> None:
@@ -174,6 +177,8 @@ class FileLockCoordination:
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX)
             yield
+        except FileNotFoundError as error:
+            raise OutcomeUnknown(f"{error.filename} was removed by another process") from error
         except OSError as error:
             raise StorageError(f"{self._directory}: {error}") from error
         finally:
@@ -190,14 +195,18 @@ class FileLockCoordination:
 
     def _open_file(self, path: Path) -> int:
         try:
-            return os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
+            descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
         except FileNotFoundError as error:
-            raise StorageError(
+            # A directory that has vanished may be restored, so the controller keeps trying.
+            kind = ConnectFailed if self._had_directory else StorageError
+            raise kind(
                 f"Lock directory {self._directory} does not exist."
                 " Run with -formatZK flag to make it."
             ) from error
         except OSError as error:
             raise StorageError(f"{path}: {error}") from error
+        self._had_directory = True
+        return descriptor
 
     def _check_later(self) -> None:
         self._check = asyncio.get_running_loop().call_later(CHECK_S, self._keep_lock)
@@ -208,13 +217,15 @@ class FileLockCoordination:
             self._renewer.post(partial(renew, self._directory, os.fstat(self._held)))
 
     def _follow_file(self) -> bool:
-        """Locks and writes the file again if it was replaced, deleted or overwritten. If that
-        fails, for example because another process was faster, the session expires and the result is
-        False."""
+        """Locks and writes the file again if it was replaced, deleted or overwritten. Returns
+        False and expires the session if another process was faster, or if writing fails."""
         assert self._held is not None, "the check outlasted the lock"
+        was_missing, self._is_missing = self._is_missing, not os.path.exists(self._lock_path)
+        if self._is_missing and not was_missing:
+            return True  # Creating the file at once could make a running `rm -r` fail.
         try:
             descriptor = self._open_lock()
-        except StorageError:
+        except HdfsdError:
             return True  # A restore may be replacing the directory.
         try:
             if not os.path.sameopenfile(descriptor, self._held):
@@ -227,7 +238,8 @@ class FileLockCoordination:
             self._on_session(SessionState.EXPIRED)
             return False
         finally:
-            os.close(descriptor)  # Closing a replaced file wakes the processes that wait for it.
+            os.close(descriptor)  # After the swap, this frees the old file and wakes its waiters.
+        log.warning("%s was replaced, deleted or overwritten, and is repaired", self._lock_path)
         # After a reconnection, the elector writes its breadcrumb again.
         self._on_session(SessionState.SUSPENDED)
         self._on_session(SessionState.CONNECTED)
@@ -255,31 +267,40 @@ class FileLockCoordination:
             name="file lock",
             daemon=True,
         )
-        watched = (self._waiter, os.fstat(descriptor), loop)
+        lock = os.fstat(descriptor)
+        watched = (self._waiter, lock, last_renewal(self._directory, lock), loop)
         self._waiter.start()
         threading.Thread(target=self._watch_holder, args=watched, daemon=True).start()
 
     def _watch_holder(
-        self, waiter: threading.Thread, lock: os.stat_result, loop: asyncio.AbstractEventLoop
+        self,
+        waiter: threading.Thread,
+        lock: os.stat_result,
+        last: str | None,
+        loop: asyncio.AbstractEventLoop,
     ) -> None:
-        """Deletes the file of a holder that has stopped renewing it, and reports that. A new file
-        counts as a missed renewal, which gives a healthy holder the time to lock it. This thread
-        counts its own checks, so a pause of the whole machine deposes nobody."""
-        last, missed = None, 0
+        """Ends the wait for a holder that shows no sign of life in MISSED_RENEWALS_MAX checks.
+
+        The sign is a renewal other than `last`. Once the file is replaced or deleted, the only sign
+        is that the holder moves to a new file, which wakes `waiter`. This thread counts its own
+        checks, so a pause of the whole machine deposes nobody.
+        """
+        missed = 0
         while self._waiter is waiter and not loop.is_closed():
-            with suppress(OSError, StorageError):  # A restore may be replacing the directory.
-                os.close(self._open_lock())  # This creates the file again if it was deleted.
-                found = self._lock_path.stat()
-                is_new = not os.path.samestat(found, lock)
-                renewal = last_renewal(self._directory, found)
-                is_missed = is_new or (renewal is not None and renewal == last)
-                last, missed = renewal, missed + 1 if is_missed else 0
-                if missed >= MISSED_RENEWALS_MAX:
-                    if is_new:
+            with suppress(OSError, HdfsdError):  # A restore may be replacing the directory.
+                found = self._lock_path.stat() if self._lock_path.exists() else None
+                if found is not None and os.path.samestat(found, lock):
+                    renewal = last_renewal(self._directory, found)
+                    missed = missed + 1 if last and renewal in (last, None) else 0
+                    last = renewal or last
+                    if missed >= MISSED_RENEWALS_MAX and self._on_change is not None:
+                        self._depose(renewal)
+                elif self._directory.exists():
+                    missed += 1
+                    if missed >= MISSED_RENEWALS_MAX:
+                        log.warning("the holder has not locked %s again", self._lock_path)
                         _report(loop, self._changed)
                         return
-                    if self._on_change is not None:
-                        self._depose(last)
             time.sleep(CHECK_S)
 
     def _depose(self, renewal: str | None) -> None:

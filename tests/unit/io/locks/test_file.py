@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import asyncio
 import errno
+import os
 import signal
 import subprocess
 import sys
@@ -197,6 +198,19 @@ def test_without_its_directory(tmp_path: Path) -> None:
     asyncio.run(story())
 
 
+def test_a_directory_that_vanishes_is_a_lost_connection(tmp_path: Path) -> None:
+    async def story(one: FileLockCoordination, two: FileLockCoordination) -> None:
+        assert await one.try_lock(b"one")
+        away = (tmp_path / "lock").rename(tmp_path / "away")
+        with pytest.raises(ConnectFailed, match="-formatZK"):
+            await one.write_breadcrumb(b"one", None)
+        away.rename(tmp_path / "lock")
+        await one.write_breadcrumb(b"one", None)
+        assert await two.read_lock() == LockView(b"one", False)
+
+    play(tmp_path / "lock", story)
+
+
 def test_a_file_where_the_directory_should_be(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("x")
 
@@ -215,6 +229,7 @@ def replace_file(lock: Path) -> None:
 
 def overwrite_file(lock: Path) -> None:
     lock.write_bytes(b"two")
+    os.utime(lock, (0, 0))
 
 
 @pytest.mark.parametrize("harm", [replace_file, overwrite_file, Path.unlink])
@@ -276,7 +291,7 @@ def test_a_lock_whose_holder_cannot_be_written_stays_free(tmp_path: Path) -> Non
 
 
 @pytest.mark.usefixtures("paused_holder")
-@pytest.mark.parametrize("harm", [None, replace_file, Path.unlink])
+@pytest.mark.parametrize("harm", [None, replace_file, overwrite_file, Path.unlink])
 def test_a_holder_that_stops_renewing_can_no_longer_write(
     tmp_path: Path, harm: Callable[[Path], None] | None
 ) -> None:
