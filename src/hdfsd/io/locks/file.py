@@ -57,6 +57,8 @@ class FileLockCoordination:
         self._data = b""
         self._is_missing = False
         """Whether the holder's last check found no lock file."""
+        self._has_claimed = False
+        """Whether the holder has written its breadcrumb since it took or repaired the lock."""
         self._had_directory = False
         self._renewer = Worker("file lock renewals")
 
@@ -101,6 +103,7 @@ class FileLockCoordination:
         return True
 
     def _write_holder(self, descriptor: int) -> None:
+        self._has_claimed = False
         os.ftruncate(descriptor, 0)
         os.pwrite(descriptor, self._data, 0)
         renew(self._directory, os.fstat(descriptor))
@@ -157,6 +160,7 @@ class FileLockCoordination:
             temporary = self._breadcrumb_path.with_suffix(".tmp")
             temporary.write_bytes(content)
             temporary.replace(self._breadcrumb_path)
+        self._has_claimed = data == self._data
 
     async def delete_breadcrumb(self, version: int) -> None:
         self._check_open()
@@ -231,7 +235,7 @@ class FileLockCoordination:
             if not os.path.sameopenfile(descriptor, self._held):
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 self._held, descriptor = descriptor, self._held
-            elif os.pread(self._held, CONTENT_BYTES_MAX, 0) == self._data:
+            elif not self._is_overwritten(self._held):
                 return True
             self._write_holder(self._held)
         except OSError:
@@ -239,11 +243,20 @@ class FileLockCoordination:
             return False
         finally:
             os.close(descriptor)  # After the swap, this frees the old file and wakes its waiters.
-        log.warning("%s was replaced, deleted or overwritten, and is repaired", self._lock_path)
+        log.warning("repairing %s, in which files were deleted or restored", self._directory)
         # After a reconnection, the elector writes its breadcrumb again.
         self._on_session(SessionState.SUSPENDED)
         self._on_session(SessionState.CONNECTED)
         return True
+
+    def _is_overwritten(self, held: int) -> bool:
+        """Returns whether the lock or the breadcrumb no longer names this holder. A restore may
+        reach the breadcrumb only after the lock has been repaired."""
+        with suppress(StorageError):  # The restore may be writing the breadcrumb right now.
+            found = self._read_breadcrumb() if self._has_claimed else None
+            if found is not None and found.data != self._data:
+                return True
+        return os.pread(held, CONTENT_BYTES_MAX, 0) != self._data
 
     def _release(self) -> None:
         if self._check is not None:

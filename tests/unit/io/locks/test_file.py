@@ -232,7 +232,11 @@ def overwrite_file(lock: Path) -> None:
     os.utime(lock, (0, 0))
 
 
-@pytest.mark.parametrize("harm", [replace_file, overwrite_file, Path.unlink])
+def overwrite_breadcrumb(lock: Path) -> None:
+    lock.with_name("ActiveBreadCrumb").write_bytes(bytes(8) + b"two")
+
+
+@pytest.mark.parametrize("harm", [replace_file, overwrite_file, overwrite_breadcrumb, Path.unlink])
 def test_the_holder_repairs_a_restored_or_deleted_file(
     tmp_path: Path, harm: Callable[[Path], None]
 ) -> None:
@@ -240,9 +244,12 @@ def test_the_holder_repairs_a_restored_or_deleted_file(
         states: asyncio.Queue[SessionState] = asyncio.Queue()
         await one.open(states.put_nowait)
         assert await one.try_lock(b"one")
+        await one.write_breadcrumb(b"one", None)
         harm(tmp_path / LOCK_NAME)
         assert [(await states.get()).name for _ in range(3)][1:] == ["SUSPENDED", "CONNECTED"]
         assert await two.read_lock() == LockView(b"one", False)
+        assert await one.read_lock() == LockView(b"one", True)
+        assert states.empty(), "one repair is enough"
         await one.close()
         assert await two.try_lock(b"two")
 
