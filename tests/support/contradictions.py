@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import random
 from collections import defaultdict
 from collections.abc import Sequence
@@ -29,6 +30,9 @@ from tests.support.usage_from_scratch import check_usage
 from tests.support.usage_images import usage_of
 
 View = dict[tuple[int, bytes], tuple[int, int, tuple[tuple[int, int], ...]]]
+CHANGING_ROUNDS = 40
+"""After this many rounds, `check_goes_on` only deletes snapshots. It would otherwise never end for
+a seed whose changes create snapshots faster than it deletes them."""
 """The inode id, the mode, and the id and length of each block, by snapshot id and path."""
 _Section = pb.SnapshotDiffSection
 
@@ -181,12 +185,14 @@ def check_goes_on(ns: Namespace, dice: random.Random, changes: int = 2) -> None:
     """Changes the tree and deletes all snapshots in a random order. No snapshot may change, exactly
     the unused blocks must be freed, and each image must load without repairs."""
     before, kinds = view_of(ns), kinds_of(dice.random(), dict.fromkeys(range(8), 1))
-    while True:
+    for number in itertools.count():
         check_usage(ns)
         data = saved(ns)
         assert view_of(loaded(data)) == before == Records(data).view()
         if not ns.snapshots.count:
             return
+        if number == CHANGING_ROUNDS:
+            changes = 0
         effects = [e for _ in range(changes) for e in apply(ns, random_change(ns, dice, kinds))]
         directories = ns.snapshots.directories
         row, gone = dice.choice([(r, one) for r in directories for one in directories[r].snapshots])

@@ -79,7 +79,7 @@ def check(seed: int) -> None:
     check_goes_on(ns, walk.dice)
 
 
-@pytest.mark.parametrize("seed", [*range(40), 102])
+@pytest.mark.parametrize("seed", [*range(40), 102, 197])
 def test_random_contradictions(seed: int) -> None:
     check(seed)
 
