@@ -250,6 +250,7 @@ def test_the_holder_repairs_a_restored_or_deleted_file(
         assert await two.read_lock() == LockView(b"one", False)
         assert await one.read_lock() == LockView(b"one", True)
         assert states.empty(), "one repair is enough"
+        assert not await two.try_lock(b"two")
         await one.close()
         assert await two.try_lock(b"two")
 
