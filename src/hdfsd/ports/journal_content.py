@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 
-from hdfsd.base.errors import CorruptData, StorageError
+from hdfsd.base.errors import CorruptData, QuorumLost, StorageError
 from hdfsd.base.ids import NamespaceInfo, TxId
 from hdfsd.ports.journal import SegmentInfo
 
@@ -23,6 +23,15 @@ class EditsGone(CorruptData):
         super().__init__(where, None, cause)
         self.next_txid = next_txid
         self.absent = absent
+
+
+class SegmentLost(QuorumLost):
+    """The error that a finalized segment, which ends at `last_txid`, is deleted or damaged on every
+    JournalNode that lists it."""
+
+    def __init__(self, what: str, reasons: Mapping[str, str], last_txid: TxId) -> None:
+        super().__init__(what, reasons)
+        self.last_txid = last_txid
 
 
 async def in_memory(pieces: AsyncIterator[bytes]) -> bytes:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import AsyncIterator
 
-from hdfsd.base.errors import CorruptData, IOFault, LinkError
+from hdfsd.base.errors import CorruptData, FileNotFound, IOFault, LinkError
 from hdfsd.base.ids import TxId
 from hdfsd.editlog.frames import FrameScanner, Run, offset_of
 from hdfsd.ports.http import HttpClient, HttpReply
@@ -31,11 +31,13 @@ class SegmentStream:
         self._ready: Run | None = None
 
     async def open(self, http: HttpClient, *, connect_ms: int, read_ms: int) -> None:
-        """Requests the segment. Raises LinkError, or IOFault if the journal does not serve it."""
+        """Requests the segment. Raises LinkError, FileNotFound if the journal has no copy, or
+        IOFault if the journal does not serve its copy."""
         reply = await http.request("GET", self.url, connect_ms=connect_ms, read_ms=read_ms)
         if reply.status != 200:
             await reply.close()
-            raise IOFault(f"{self.url}: HTTP {reply.status} {reply.reason}")
+            fault = FileNotFound if reply.status == 404 else IOFault
+            raise fault(f"{self.url}: HTTP {reply.status} {reply.reason}")
         if "content-length" not in reply.headers:
             await reply.close()
             raise IOFault(f"{self.url}: No Content-Length header is provided by the journal")

@@ -13,6 +13,7 @@ from typing import Any
 
 from hdfsd.base.errors import (
     CorruptData,
+    FileNotFound,
     HdfsdError,
     InvariantBroken,
     LinkError,
@@ -24,7 +25,7 @@ from hdfsd.editlog.frames import Run
 from hdfsd.editlog.segment import HEADER_BYTES, read_header
 from hdfsd.ports.http import HttpClient
 from hdfsd.ports.journal import EditsChunk, SegmentInfo
-from hdfsd.ports.journal_content import EditsGone
+from hdfsd.ports.journal_content import EditsGone, SegmentLost
 from hdfsd.quorum import durable_edits
 from hdfsd.quorum.channels import JournalChannels, is_decided
 from hdfsd.quorum.durable_edits import RemoteSegment, Source
@@ -222,6 +223,7 @@ class QuorumReader:
 
     async def _from_finalized(self, source: Source, since_txid: TxId, max_txns: int) -> EditsChunk:
         reasons: dict[str, str] = {}
+        lost_copies = 0
         for journal in sorted(source.journals, key=lambda one: one != self._server):
             try:
                 self._stream = await self._open_stream(journal, source.segment)
@@ -233,6 +235,7 @@ class QuorumReader:
                 if isinstance(error, InvariantBroken):
                     raise
                 reasons[journal] = str(error)
+                lost_copies += isinstance(error, FileNotFound | CorruptData)
                 log.warning(
                     "segment %s can't be read from %s: %s",
                     source.segment.first_txid,
@@ -240,9 +243,10 @@ class QuorumReader:
                     error,
                 )
             await self._close_stream()
-        raise QuorumLost(
-            f"no JournalNode can serve the segment that holds txid {since_txid}", reasons
-        )
+        what = f"no JournalNode can serve the segment that holds txid {since_txid}"
+        if lost_copies == len(source.journals):
+            raise SegmentLost(what, reasons, source.segment.last_txid)
+        raise QuorumLost(what, reasons)
 
     async def _from_unfinished(self, source: Source, since_txid: TxId, max_txns: int) -> EditsChunk:
         copies = self._copies = ComparedStreams(self._channels.copies_needed, READ_AHEAD_BYTES)

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.base.errors import CorruptData, IOFault
+from hdfsd.base.errors import CorruptData, FileNotFound, IOFault
 from hdfsd.base.ids import TxId
 from hdfsd.quorum.fetch import SegmentStream
 from tests.support.edit_frames import frames
@@ -87,9 +87,16 @@ def test_a_copy_that_is_too_short(body: bytes, text: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("peer", "text"), [(Peer(b"", status=404), "HTTP 404"), (Peer(b"", told=False), "No Content-")]
+    ("peer", "fault", "text"),
+    [
+        (Peer(b"", status=404), FileNotFound, "HTTP 404"),
+        (Peer(b"", status=500), IOFault, "HTTP 500"),
+        (Peer(b"", told=False), IOFault, "No Content-"),
+    ],
 )
-def test_a_journal_that_does_not_serve_the_segment(peer: Peer, text: str) -> None:
-    with pytest.raises(IOFault, match=text):
+def test_a_journal_that_does_not_serve_the_segment(
+    peer: Peer, fault: type[Exception], text: str
+) -> None:
+    with pytest.raises(fault, match=text):
         asyncio.run(opened(peer))
     assert peer.closed

@@ -8,7 +8,6 @@ passes no mark. The checks here therefore read the mark of the current segment s
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 
 from hdfsd.base.errors import CorruptData, QuorumLost
 from hdfsd.base.ids import TxId
@@ -20,6 +19,7 @@ from hdfsd.namespace.histories import History, difference, history_of, mark_in
 from hdfsd.namespace.ways_back import restore_in
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.journal import EditsChunk, JournalReader, SegmentInfo
+from hdfsd.ports.journal_content import SegmentLost
 from hdfsd.quorum.restore_point import restore_segment
 
 TRUST_MS = 500
@@ -117,7 +117,8 @@ async def require_same_history(
     try:
         await _compare_head(journal, own, segment, txid, is_start)
     except QuorumLost:
-        # A segment that the namespace no longer needs may be damaged on every JournalNode.
+        # The replay checks the mark of the next segment, so a segment that the namespace contains
+        # is not worth a wait. The exception is a restore, which leaves the history's name as it is.
         if segment.in_progress or segment.last_txid > txid or _may_be_restore(segment):
             raise
     return True
@@ -183,7 +184,7 @@ async def _compare_head(
         if segment.last_txid > own.origin.txid and not is_left:
             raise difference(own, f"segment {first} continues without it")
         return
-    head = await _edit_at(journal, TxId(first + 1)) if segment.last_txid > first else None
+    head = await _edit_at(journal, TxId(first + 1), txid) if segment.last_txid > first else None
     mark = None if head is None else mark_in(head)
     restore = restore_in(head, first - 1) if head and _may_be_restore(segment) else None
     if txid == first and (restore or (mark and mark.before != mark.after)):
@@ -195,7 +196,7 @@ async def _compare_head(
         raise difference(own, f"the journal was restored to transaction {first - 1}")
     if own.branch is not None and (mark is None or own.branch.txid > first + 1):
         # The mark is missing or older than the branch, so look for the branch's own edit.
-        edit = await _edit_at(journal, TxId(own.branch.txid))
+        edit = await _edit_at(journal, TxId(own.branch.txid), txid)
         begun = None if edit is None else mark_in(edit)
         if edit is not None and (begun is None or begun.after.branch != own.branch):
             raise difference(own, f"transaction {own.branch.txid} of the journal is another edit")
@@ -210,10 +211,17 @@ def _may_be_restore(segment: SegmentInfo) -> bool:
     return segment.last_txid == restore_segment(segment.first_txid - 1).last_txid
 
 
-async def _edit_at(journal: JournalReader, txid: TxId) -> EditOp | None:
-    """Returns the edit at `txid`, or None if it is purged, damaged or not written yet."""
-    with suppress(CorruptData):
+async def _edit_at(journal: JournalReader, txid: TxId, applied_txid: int = 0) -> EditOp | None:
+    """Returns the edit at `txid`, or None if it is purged or not written yet. A lost segment counts
+    as purged if it ends at or before `applied_txid`: an operator may delete what an image contains,
+    and JournalNodes list such a segment until their restart."""
+    try:
         chunk = await journal.edits(txid, 1)
         for op, _ in codec.iter_ops(chunk.data, chunk.layout_version, 0, f"transaction {txid}"):
             return op
+    except SegmentLost as lost:
+        if lost.last_txid > applied_txid:
+            raise
+    except CorruptData:
+        pass
     return None

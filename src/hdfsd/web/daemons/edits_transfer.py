@@ -12,6 +12,7 @@ turns `inProgressOk` off; it is on if absent. A reader needs `Content-Length`. T
 
 from __future__ import annotations
 
+from contextlib import suppress
 from email.utils import formatdate
 
 from hdfsd.base.errors import HdfsdError, IOFault
@@ -44,9 +45,10 @@ class EditsTransfer:
             first_txid = _txid(query.get("segmentTxId"))
             in_progress_ok = query.get("inProgressOk", "true").lower() != "false"
             segment = journal.acceptor.state.segments.get(first_txid)
-            if segment is None or not (segment.finalized or in_progress_ok):
-                return text_with_reason(404, f"No edit log found starting at txid {first_txid}")
-            return self._file(journal, segment)
+            if segment is not None and (segment.finalized or in_progress_ok):
+                with suppress(FileNotFoundError):  # An operator may have deleted the file.
+                    return self._file(journal, segment)
+            return text_with_reason(404, f"No edit log found starting at txid {first_txid}")
         except (HdfsdError, OSError, ValueError) as error:
             return text_with_reason(500, f"getedit failed. {error}")
 
