@@ -24,7 +24,7 @@ AS_HDFS = "runuser -u hdfs -- hdfsd"
 
 def package_of(scratch: Path, version: str = __version__, commit: str | None = None) -> Path:
     """Returns the package of a commit, or of this checkout."""
-    pattern, source = f"hdfsd_{version}_*.deb", ROOT
+    pattern, source = f"hdfsd_{version.replace('.dev', '~dev')}_*.deb", ROOT
     if (prebuilt := os.environ.get("HDFSD_DEBS")) and (found := list(Path(prebuilt).glob(pattern))):
         return found[0]
     if commit:

@@ -22,7 +22,7 @@ def daemon_outdated(cluster: Cluster) -> Iterator[Finding]:
     installed = cluster.machine.release
     older = defaultdict(list)
     for name, release in dict(_releases(cluster)).items():
-        if _numbers(release) < _numbers(installed):
+        if _order(release) < _order(installed):
             older[release].append(name)
     for release, names in older.items():
         more = f" and {len(names) - NAMES_MAX} more" if len(names) > NAMES_MAX else ""
@@ -51,8 +51,10 @@ def _releases(cluster: Cluster) -> Iterator[tuple[str, str]]:
             yield f"failover controller of {node.name}", str(state.get("release", UNNAMED_RELEASE))
 
 
-def _numbers(release: str) -> list[int]:
-    return [int(part) for part in re.findall(r"\d+", release)[:3]]
+def _order(release: str) -> tuple[list[int], bool, list[int]]:
+    """Returns a key that sorts 0.7.0.dev0 after 0.6.0, and before 0.7.0.dev1 and 0.7.0."""
+    numbers = [int(part) for part in re.findall(r"\d+", release)]
+    return numbers[:3], ".dev" not in release, numbers[3:]
 
 
 def rollback_image_missing(cluster: Cluster) -> Iterator[Finding]:

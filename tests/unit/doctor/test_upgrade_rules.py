@@ -46,6 +46,15 @@ def test_newer_daemons_and_those_of_hadoop_are_not_outdated(version: str) -> Non
     assert rules_of(running(version, "0.5.0")) == set()
 
 
+def test_a_development_version_lies_between_two_releases() -> None:
+    versions = ["0.6.0", "0.7.0.dev0", "0.7.0.dev1", "0.7.0"]
+    for index, installed in enumerate(versions):
+        for version in versions:
+            findings = diagnose(running(f"3.4.1, hdfsd {version}", installed))
+            is_named = any("the older release: nn1" in one.problem for one in findings)
+            assert is_named == (version in versions[:index]), (version, installed)
+
+
 def test_a_controller_that_names_no_release_is_older() -> None:
     (finding,) = diagnose(running("3.4.1, hdfsd 0.6.0", "0.6.0"))
     assert "failover controller of nn1" in finding.problem

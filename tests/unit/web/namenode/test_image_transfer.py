@@ -224,7 +224,7 @@ def test_an_upload_is_answered_before_its_image_is_loaded() -> None:
 
 @pytest.mark.parametrize(
     ("version", "digest", "kept"),
-    [(__version__, MD5, 9), ("0.1.0", MD5, 0), (__version__, None, 0), (__version__, "0" * 32, 0)],
+    [(__version__, MD5, 9), ("0.6.0", MD5, 0), (__version__, None, 0), (__version__, "0" * 32, 0)],
 )
 def test_the_senders_check_counts_only_with_this_version_and_the_right_digest(
     version: str, digest: str | None, kept: int
