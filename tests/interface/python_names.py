@@ -1,7 +1,7 @@
 """Lists the modules of a source tree with their public functions and classes.
 
-`python-names-2.json` to `python-names-6.json` hold this list for the releases b957bb6c, 315cea63,
-52888e77, bbabd438 and 83779d45:
+`python-names-2.json` to `python-names-7.json` hold this list for the releases b957bb6c, 315cea63,
+52888e77, bbabd438, 83779d45 and 8b43bf26:
 
     python -m tests.interface.python_names CHECKOUT/src > tests/interface/python-names-N.json
 """

@@ -1,8 +1,8 @@
 """Adapter. What users' programs rely on, asked from outside: a running cluster and its commands.
 
-The files `recorded-1.json` to `recorded-6.json` hold the answers of the releases 7ccf253, b957bb6c,
-315cea63, 52888e77, bbabd438 and 83779d45. Whatever is in them stays. A release adds a file of its
-own:
+The files `recorded-1.json` to `recorded-7.json` hold the answers of the releases 7ccf253, b957bb6c,
+315cea63, 52888e77, bbabd438, 83779d45 and 8b43bf26. Whatever is in them stays. A release adds a
+file of its own:
 
     python -m tests.interface.recorder > tests/interface/recorded-N.json
 """

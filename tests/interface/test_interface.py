@@ -46,4 +46,4 @@ def test_every_daemon_names_the_version_of_hadoop_first(cluster: Any) -> None:
 
 
 def test_all_releases_are_recorded() -> None:
-    assert {f"recorded-{number}" for number in range(1, 7)} <= {path.stem for path in RECORDED}
+    assert {f"recorded-{number}" for number in range(1, 8)} <= {path.stem for path in RECORDED}

@@ -21,7 +21,7 @@ def python(*arguments: str) -> str:
     return subprocess.run(command, capture_output=True, text=True, check=True).stdout
 
 
-@pytest.mark.parametrize("release", [2, 3, 4, 5, 6])
+@pytest.mark.parametrize("release", [2, 3, 4, 5, 6, 7])
 def test_every_module_is_there_with_its_functions_and_classes(release: int) -> None:
     released = json.loads(Path(__file__).with_name(f"python-names-{release}.json").read_text())
     assert len(released) > 800

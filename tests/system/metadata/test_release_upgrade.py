@@ -26,7 +26,7 @@ from tests.system.witnesses import Watch, ask_active
 
 pytestmark = pytest.mark.system
 
-FIRST_RELEASE, LAST_RELEASE = "7ccf253", "83779d45"
+FIRST_RELEASE, RELEASE_BEFORE_LAST, LAST_RELEASE = "7ccf253", "83779d45", "8b43bf26"
 DATANODES = 3
 BLOCK_BYTES = 1 << 20
 PACKETS = 8
@@ -197,6 +197,7 @@ class Exchange:
     [
         (LAST_RELEASE, False),
         pytest.param(LAST_RELEASE, True, marks=pytest.mark.soak),
+        pytest.param(RELEASE_BEFORE_LAST, True, marks=pytest.mark.soak),
         pytest.param(FIRST_RELEASE, True, marks=pytest.mark.soak),
     ],
 )
@@ -206,11 +207,12 @@ def test_an_upgrade_under_a_writer(
     client = Client(cluster)
     old = [sys.executable, "-c", "import hdfsd; print(hdfsd.__version__)"]
     released = subprocess.check_output(old, env={**os.environ, **old_release}, text=True).strip()
+    assert released != __version__, "set the next version after a release"
     with Watch(cluster) as watch:
         exchange = Exchange(cluster, watch, client)
         with client.writing():
             client.wait_for_more()
-            assert released == __version__ or f"hdfsd {__version__}," not in cluster.log("nn1")
+            assert f"hdfsd {__version__}," not in cluster.log("nn1")
             exchange.all(exchange.upgrade)
             if goes_back:
                 exchange.all(exchange.downgrade)
