@@ -28,7 +28,7 @@ from hdfsd.wire.packets import Ack, Op, operation
 log = logging.getLogger(__name__)
 
 DOUBT_S = 60
-"""How long reads of erasure-coded files decode around a DataNode that was slow or failed."""
+"""How long a DataNode is the last choice for reads after a slow or failed one."""
 PROBE_MS = 5_000
 RENEWALS_MAX = 5
 
@@ -159,9 +159,9 @@ class DataNodes:
             stream.send(request)
             stream.make_room(1)
             stream.fill()
-        except HdfsdError as error:
+        except BaseException as error:
             stream.close()
-            if isinstance(error, DeadlineExceeded):
+            if isinstance(error, DeadlineExceeded) or not isinstance(error, HdfsdError):
                 raise
             return None
         return stream
@@ -212,8 +212,8 @@ class DataNodes:
         return node.id.hostName if self.settings.use_hostname else node.id.ipAddr
 
     def exclude(self, node: hdfs.DatanodeInfoProto) -> None:
-        """Records a failure: the DataNode gets no blocks for a while, and is
-        the last choice for reads."""
+        """Records a failed write: the DataNode gets no blocks for a while, and is the last choice
+        for reads."""
         if not self._is_lost(node):  # A lost DataNode is avoided only until it answers again.
             self._failed[node.id.datanodeUuid] = (node, time.monotonic())
         self._forget_key()
@@ -229,9 +229,10 @@ class DataNodes:
         return self._lost is not None and bool(self._lost.nodes()) and node in self._lost
 
     def doubt(self, node: hdfs.DatanodeInfoProto) -> None:
-        """Records a slow read, or a failed read of a unit. The DataNode still gets new blocks,
-        because without it a small cluster could not store whole groups."""
-        self._doubted_s[node.id.datanodeUuid] = time.monotonic()
+        """Records a slow or failed read. The DataNode still gets new blocks: the cause may be one
+        deleted replica, and without the node a small cluster would store too few replicas."""
+        if not self._is_lost(node):
+            self._doubted_s[node.id.datanodeUuid] = time.monotonic()
         self._forget_key()
 
     def is_doubtful(self, node: hdfs.DatanodeInfoProto) -> bool:

@@ -109,7 +109,7 @@ def _ask(
                 if isinstance(error, STALE_CREDENTIALS):
                     is_refused = True
                 else:
-                    datanodes.exclude(node)
+                    datanodes.doubt(node)
             else:
                 # An old DataNode ignores the option, and answers with an MD5.
                 if composite and len(answer.blockChecksum) == MD5_BYTES:

@@ -14,7 +14,6 @@ from typing import Any
 
 from hdfsd.base.errors import (
     CannotObtainBlockLength,
-    DeadlineExceeded,
     FileNotFound,
     HdfsdError,
     IOFault,
@@ -282,8 +281,6 @@ class BlockReader:
             patience_ms = min(HANG_FACTOR * settings.silence_ms, datanodes.timeout_ms(1))
         try:
             yield from self._request_rest(node, watch, patience_ms)
-        except DeadlineExceeded as error:
-            self._failed(node, error, is_certain=not patience_ms)
         except BadReplica as error:
             self._failed(node, error)
             report_corrupt(self._namenode, self._block, node)
@@ -296,12 +293,10 @@ class BlockReader:
         except (LinkError, PeerError, RemoteFault) as error:
             self._failed(node, error)
 
-    def _failed(
-        self, node: hdfs.DatanodeInfoProto, error: HdfsdError, *, is_certain: bool = True
-    ) -> None:
+    def _failed(self, node: hdfs.DatanodeInfoProto, error: HdfsdError) -> None:
         log.info("%s: %s", name_of(self._block.b), error)
         self._reasons.append(reason_of(node, error))
-        (self._datanodes.exclude if is_certain else self._datanodes.doubt)(node)
+        self._datanodes.doubt(node)
 
     def _request_rest(
         self, node: hdfs.DatanodeInfoProto, watch: Watch | None, patience_ms: int
