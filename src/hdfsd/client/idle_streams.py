@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import threading
 import time
+from collections.abc import Callable
 
 from hdfsd.transfer.stream import Stream
 
@@ -12,37 +12,40 @@ IDLE_S_MAX = 3.0
 
 
 class IdleStreams:
-    """The connections whose last request has ended well. Any thread may use them."""
+    """The connections whose last request has ended well. Threads and signal handlers may use them,
+    so there is no lock: a connection belongs to the caller that removes it from the dictionary."""
 
     def __init__(self, capacity: int) -> None:
         self._capacity = capacity
         self._idle: dict[Stream, float] = {}
-        """The time since which each connection is idle, with the oldest first."""
-        self._lock = threading.Lock()
+        """The time at which each connection expires, with the oldest first."""
+        self.on_keep: Callable[[], None] = lambda: None
+        """A function with which the owner can schedule a `sweep`."""
 
     def take(self, peer: str) -> Stream | None:
-        with self._lock:
-            for stream, since_s in reversed(self._idle.items()):
-                if stream.peer == peer and time.monotonic() < since_s + IDLE_S_MAX:
-                    del self._idle[stream]
-                    return stream
+        for stream, end_s in reversed(self._idle.copy().items()):
+            if stream.peer == peer and time.monotonic() < end_s and self._remove(stream):
+                return stream
         return None
 
     def keep(self, stream: Stream) -> None:
-        with self._lock:
-            self._idle[stream] = time.monotonic()
-            self._close_surplus()
+        self._idle[stream] = time.monotonic() + IDLE_S_MAX
+        if self.sweep():
+            self.on_keep()
 
     def close(self) -> None:
         """Closes all connections, and any that are handed in later."""
-        with self._lock:
-            self._capacity = 0
-            self._close_surplus()
+        self._capacity = 0
+        self.sweep()
 
-    def _close_surplus(self) -> None:
-        while self._idle:
-            oldest, since_s = next(iter(self._idle.items()))
-            if len(self._idle) <= self._capacity and time.monotonic() < since_s + IDLE_S_MAX:
-                return
-            del self._idle[oldest]
-            oldest.close()
+    def sweep(self) -> bool:
+        """Closes the expired and surplus connections, and returns whether others remain."""
+        for oldest, end_s in self._idle.copy().items():
+            if len(self._idle) <= self._capacity and time.monotonic() < end_s:
+                return True
+            if self._remove(oldest):
+                oldest.close()
+        return False
+
+    def _remove(self, stream: Stream) -> bool:
+        return self._idle.pop(stream, None) is not None

@@ -31,13 +31,13 @@ from hdfsd.client.older_calls import ACTIVE_PROBE
 from hdfsd.client.route import FailoverRoute, HedgedRoute, NameNodeRoute
 from hdfsd.client.silence.namenode_watch import NameNodeWatch
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import NAMENODE_RPC_PORT
+from hdfsd.config.nameservices import NAMENODE_RPC_PORT, logical_authority
 from hdfsd.config.proxy_providers import ProxyProvider, Search, host_of, provider_of
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.config.shared_names import FoundHost, SharedName, for_clients
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
-from hdfsd.rpc.client import ClientLimits, Detached, RpcClient
+from hdfsd.rpc.client import ClientLimits, RpcClient
 from hdfsd.rpc.frames import OLD_CONNECTION
 from hdfsd.rpc.retry import Action, Backoff, decide, decisive_error, delay_ms, is_answer
 from hdfsd.wire.messages import Message, client_namenode, ha_service
@@ -73,6 +73,7 @@ def namenodes_behind(
 ) -> tuple[list[Address], ProxyProvider]:
     """Returns the NameNodes that `hdfs://authority` stands for, in configured order, and the
     provider that chooses among them. Raises ConfigError."""
+    authority = logical_authority(conf, authority)
     provider = provider_of(conf, host_of(authority))
     nodes = settings.nameservices.get(authority)
     if nodes is not None and provider.search is not Search.BY_ADDRESS:
@@ -185,13 +186,9 @@ class NameNodeProxy:
         return await self._call_and_note_active(self._observers, method, request, call_id)
 
     def take_call_id(self) -> int:
-        """Returns the next call id, in any thread. All connections share one counter, because they
+        """Returns the next call id. All connections share one counter, because they
         share the client id, and the two ids together identify a call."""
         return next(self._call_ids) & CALL_ID_MAX
-
-    def detach(self) -> Detached | None:
-        """Gives away the idle connection to the last active NameNode, unless observers are used."""
-        return self._clients[self._route.first].detach() if self._observers is None else None
 
     # --- shared names ---
 

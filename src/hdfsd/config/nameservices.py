@@ -152,6 +152,21 @@ def namenode(conf: Configuration, nameservice: str, node_id: str) -> NameNodeAdd
     )
 
 
+def logical_authority(conf: Configuration, authority: str) -> str:
+    """Removes the port 8020 or 0 after the name of a nameservice, where Hadoop's
+    NameNodeProxiesClient ignores it too. Returns any other authority unchanged."""
+    name, _, port = authority.rpartition(":")
+    if port not in ("0", str(NAMENODE_RPC_PORT)) or name not in conf.get_list("dfs.nameservices"):
+        return authority
+    try:
+        nodes = namenodes(conf, name)
+    except ConfigError:
+        return authority
+    # A nameservice may be named after a host, which the authority then still means.
+    is_host = any(node.rpc.host == name for node in nodes) and port != "0"
+    return authority if is_host else name
+
+
 def _rpc_of_default_fs(conf: Configuration, nameservice: str, node_id: str) -> Address:
     key = ".".join(filter(None, ("dfs.namenode.rpc-address", nameservice, node_id)))
     default_fs = uris.default_filesystem(conf.get("fs.defaultFS") or "file:///")

@@ -17,7 +17,6 @@ from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.datanodes import DataNodes
-from hdfsd.client.direct_lookups import DirectLookups
 from hdfsd.client.encrypted_files import (
     Ciphers,
     DecryptedRanges,
@@ -42,7 +41,7 @@ from hdfsd.client.older_calls import OlderCalls
 from hdfsd.client.proxy import NameNodeProxy, namenodes_behind
 from hdfsd.client.silence.lost_datanodes import LostDataNodes
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import namenodes
+from hdfsd.config.nameservices import logical_authority, namenodes
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.erasure.layout import layout_of
 from hdfsd.fs.attributes import FileAttributes
@@ -119,9 +118,8 @@ class HdfsFileSystem:
         keeps_connections: bool = False,
     ) -> None:
         """With `real_user`, that user acts for `user`, as far as the proxy rules allow it. With
-        `keeps_connections`, reads reuse their connections, and look-ups get one of their own."""
+        `keeps_connections`, reads reuse their connections."""
         self._keeps_connections = keeps_connections
-        self._lookups: DirectLookups | None = None
         self._older_calls = OlderCalls()
         self.lacks_composite_crc = False
         """Whether a DataNode has turned out to be too old for COMPOSITE_CRC."""
@@ -191,8 +189,6 @@ class HdfsFileSystem:
         return self._runner.run(call)
 
     def _call(self, method: str, request: Message) -> Any:
-        if self._lookups is not None and (reply := self._lookups.call(method, request)) is not None:
-            return reply
         return self._older_calls.call(self._send, method, request)
 
     def _send(self, method: str, request: Message) -> Any:
@@ -208,11 +204,7 @@ class HdfsFileSystem:
                 user=self.user,
                 real_user=self._real_user,
             )
-            self._lookups = DirectLookups(self._proxy) if self._keeps_connections else None
-        reply = await self._proxy.call(method, request)
-        if self._lookups is not None:
-            self._lookups.note_answer(method)
-        return reply
+        return await self._proxy.call(method, request)
 
     def close(self) -> None:
         """Closes the connections."""
@@ -221,8 +213,6 @@ class HdfsFileSystem:
         self._runner.close(None if self._proxy is None else self._disconnect)
 
     async def _disconnect(self) -> None:
-        if self._lookups is not None:
-            self._lookups.close()
         for client in (self._proxy, self._http):
             if client is not None:
                 await client.close()
@@ -267,21 +257,18 @@ class HdfsFileSystem:
             request = client_namenode.GetListingRequestProto(
                 src=path, startAfter=start_after, needLocation=located
             )
-            response: Any = None
-            if decode is not None and self._lookups is not None:
-                response = self._lookups.call("getListing", request, partial(decode, prefix))
-            response = response or self._call("getListing", request)
-            if isinstance(response, tuple):
-                page, start_after, remaining = response
+            response = self._call("getListing", request)
+            if not response.HasField("dirList"):
+                raise FileNotFound(f"File {path} does not exist.")
+            if decode is not None and (decoded := decode(prefix, response.SerializeToString())):
+                page, start_after, remaining = decoded
                 yield from page
-            elif response.HasField("dirList"):
+            else:
                 remaining = response.dirList.remainingEntries
                 for row in response.dirList.partialListing:
                     start_after = row.path
                     name = start_after.decode("utf-8", "surrogateescape")
                     yield describe(row, prefix + name if name else path)
-            else:
-                raise FileNotFound(f"File {path} does not exist.")
             if not remaining:
                 break
 
@@ -657,6 +644,8 @@ class FileSystems:
         return found
 
     def _get(self, scheme: str, authority: str) -> AnyFileSystem:
+        if scheme == "hdfs":
+            authority = logical_authority(self.conf, authority)
         key = f"{scheme}://{authority}"
         if key not in self._made:
             self._made[key] = self._make(scheme, authority)

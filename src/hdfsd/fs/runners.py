@@ -12,11 +12,12 @@ from functools import partial
 from typing import Any, Protocol, TypeVar
 
 from hdfsd.base.errors import DeadlineExceeded, LinkError
+from hdfsd.fs.real_threads import new_latch, start_thread
 from hdfsd.io.daemon_threads import in_daemon_thread
 
 T = TypeVar("T")
 CleanUp = Callable[[], Coroutine[Any, Any, None]]
-Batch = list[tuple[Coroutine[Any, Any, Any], concurrent.futures.Future[Any]]]
+Batch = list["_Call"]
 HOLD_S = 0.005
 
 
@@ -47,16 +48,50 @@ class SerialRunner:
         self._runner.close()
 
 
+class _Call:
+    """A coroutine on its way to an event loop in another thread, and its task there."""
+
+    def __init__(self, coroutine: Coroutine[Any, Any, Any]) -> None:
+        self.coroutine = coroutine
+        self.ended = new_latch()
+        self._task: asyncio.Task[Any] | None = None
+
+    def start(self) -> None:
+        self._task = asyncio.create_task(self.coroutine)
+        self._task.add_done_callback(self._report_end)
+
+    def _report_end(self, task: asyncio.Task[Any]) -> None:
+        if not task.cancelled():
+            task.exception()  # asyncio would log an error that an interrupted caller never fetches.
+        self.ended.set()
+
+    def cancel(self) -> None:
+        if self._task is not None:
+            self._task.cancel()
+
+    def result(self) -> Any:
+        if self._task is None or self._task.cancelled():
+            raise LinkError("Filesystem closed")
+        try:
+            return self._task.result()
+        finally:
+            # The task and the traceback of its error would otherwise form a reference cycle.
+            self._task = None
+
+
 class ThreadRunner:
     """A runner for other people's programs. Its event loop has a daemon thread, so calls may
-    overlap and callers may have event loops of their own. The first call starts the thread."""
+    overlap and callers may have event loops of their own. The first call starts the thread. Later
+    calls take no lock, so a signal handler may interrupt them with calls of its own."""
 
     def __init__(self, limit_s: float | None = None) -> None:
         """`limit_s` bounds each call, with all its retries."""
         self._limit_s = limit_s
-        self._thread: threading.Thread | None = None
-        self._submitter: threading.Thread | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
+        self._stop: Callable[[], object] = lambda: None
+        self._needed_threads: set[int] = set()
+        self._unstarted: dict[_Call, bool] = {}
+        """The calls without a task. The thread that removes a call must start or end it."""
         self._is_closed = False
         self._lock = threading.RLock()
 
@@ -64,61 +99,108 @@ class ThreadRunner:
     def needs_this_thread(self) -> bool:
         """Returns whether the calls of other threads can't finish while this thread waits. A
         finalizer must ask this, because the garbage collector runs it at any point."""
-        return threading.current_thread() in (self._thread, self._submitter)
+        return threading.get_ident() in self._needed_threads
 
     def run(self, call: Coroutine[Any, Any, T]) -> T:
         """Waits for the result of a coroutine. Raises LinkError if the runner is closed first."""
-        with self._lock:
-            if self._is_closed:
-                call.close()
-                raise LinkError("Filesystem closed")
-            self._submitter = threading.current_thread()
-            try:
-                future = self._submit(call, self._started_loop())
-            finally:
-                self._submitter = None
+        pending = _Call(call)
         try:
-            return future.result(self._limit_s)
-        except TimeoutError:
-            if self._limit_s is None:
-                raise
-            raise DeadlineExceeded(f"the cluster has not answered in {self._limit_s:g} s") from None
-        except concurrent.futures.CancelledError:
-            raise LinkError("Filesystem closed") from None
-        finally:
+            self._unstarted[pending] = True
+            if (loop := self._loop or self._started_loop()) is None:
+                self._withdraw(pending)
+            else:
+                self._submit(pending, loop)
+            if not pending.ended.wait(self._limit_s):
+                raise DeadlineExceeded(f"the cluster has not answered in {self._limit_s:g} s")
+        except BaseException:
             # An interrupted caller must not leave a call behind that is still being retried.
-            future.cancel()
-            # The future and the traceback of its error would otherwise form a reference cycle.
-            del future
+            self._withdraw(pending)
+            _call_soon(self._loop, pending.cancel)
+            raise
+        result: T = pending.result()
+        return result
 
-    def _submit(
-        self, call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop
-    ) -> concurrent.futures.Future[T]:
-        return asyncio.run_coroutine_threadsafe(call, loop)
+    def call_at(self, due_s: float, work: Callable[[], None]) -> None:
+        """Calls `work` in the event loop at this monotonic time, unless the runner is closed."""
+        if (loop := self._loop or self._started_loop()) is not None:
+            _call_soon(loop, loop.call_at, due_s, work)
 
-    def _started_loop(self) -> asyncio.AbstractEventLoop:
-        if self._loop is None:
-            # Unlike epoll, poll has no state in the kernel that a forked child would share.
-            loop = _Loop(selectors.PollSelector())
-            self._thread = threading.Thread(
-                target=loop.run_forever, name="hdfsd calls", daemon=True
-            )
-            self._thread.start()
-            self._loop = loop
-        return self._loop
+    def _submit(self, call: _Call, loop: asyncio.AbstractEventLoop) -> None:
+        _call_soon(loop, self._start, call)
+
+    def _start(self, call: _Call) -> None:
+        if not self._is_closed and self._unstarted.pop(call, False):
+            call.start()
+
+    def _withdraw(self, call: _Call) -> None:
+        if self._unstarted.pop(call, False):
+            call.coroutine.close()
+            call.ended.set()
+
+    def _started_loop(self) -> asyncio.AbstractEventLoop | None:
+        with self._lock:
+            if not self._needs_loop():
+                return self._loop
+            self._needed_threads.add(threading.get_ident())
+            try:
+                loop, stop = self._new_loop()
+            finally:
+                self._needed_threads.discard(threading.get_ident())
+            if self._needs_loop():
+                self._loop, self._stop = loop, stop
+            else:  # A signal handler has started or closed the runner meanwhile.
+                stop()
+            return self._loop
+
+    def _needs_loop(self) -> bool:
+        return self._loop is None and not self._is_closed
+
+    def _new_loop(self) -> tuple[asyncio.AbstractEventLoop, Callable[[], object]]:
+        """Returns a running event loop, and a function that ends it. The loop's own thread creates
+        and closes it, because gevent binds selectors and sockets to the thread that made them."""
+        made: concurrent.futures.Future[_Loop] = concurrent.futures.Future()
+        is_made, may_close = new_latch(), new_latch()
+
+        def serve() -> None:
+            self._needed_threads.add(threading.get_ident())
+            try:
+                # Unlike epoll, poll has no state in the kernel that a forked child would share.
+                made.set_result(loop := _Loop(selectors.PollSelector()))
+            except OSError as error:
+                made.set_exception(error)
+                is_made.set()
+            else:
+                is_made.set()
+                loop.run_forever()
+                may_close.wait()
+                loop.close()
+            self._needed_threads.discard(threading.get_ident())
+
+        def stop() -> None:
+            running.call_soon_threadsafe(running.stop)
+            may_close.set()
+            join()
+
+        join = start_thread(serve, "hdfsd calls")
+        is_made.wait()
+        running = made.result()
+        return running, stop
 
     def close(self, clean_up: CleanUp | None) -> None:
         with self._lock:
             self._is_closed = True
             loop, self._loop = self._loop, None
-        if loop is None or self._thread is None:
+        for call in self._unstarted.copy():
+            self._withdraw(call)
+        if loop is None:
             return
+        last = _Call(_wind_up(clean_up))
         try:
-            asyncio.run_coroutine_threadsafe(_wind_up(clean_up), loop).result()
+            loop.call_soon_threadsafe(last.start)
+            last.ended.wait()
+            last.result()
         finally:
-            loop.call_soon_threadsafe(loop.stop)
-            self._thread.join()
-            loop.close()
+            self._stop()
 
 
 class BatchingRunner(ThreadRunner):
@@ -130,43 +212,34 @@ class BatchingRunner(ThreadRunner):
         self._batch_size = batch_size
         self._held: Batch = []
 
-    def _submit(
-        self, call: Coroutine[Any, Any, T], loop: asyncio.AbstractEventLoop
-    ) -> concurrent.futures.Future[T]:
-        outcome: concurrent.futures.Future[T] = concurrent.futures.Future()
-        outcome.set_running_or_notify_cancel()
-        batch = self._held
-        batch.append((call, outcome))
-        if len(batch) == self._batch_size:
-            loop.call_soon_threadsafe(self._start, batch)
-        elif len(batch) == 1:
-            loop.call_soon_threadsafe(loop.call_later, HOLD_S, self._start, batch)
-        return outcome
+    def _submit(self, call: _Call, loop: asyncio.AbstractEventLoop) -> None:
+        with self._lock:
+            batch = self._held
+            batch.append(call)
+            if len(batch) == self._batch_size:
+                _call_soon(loop, self._start_batch, batch)
+            elif len(batch) == 1:
+                _call_soon(loop, loop.call_later, HOLD_S, self._start_batch, batch)
 
-    def _start(self, batch: Batch) -> None:
+    def _start_batch(self, batch: Batch) -> None:
         with self._lock:
             if batch is not self._held:
                 return
             self._held = []
-        for call, outcome in batch:
-            asyncio.create_task(call).add_done_callback(partial(_pass_on, outcome))
-
-    def close(self, clean_up: CleanUp | None) -> None:
-        with self._lock:
-            self._is_closed = True
-            batch, self._held = self._held, []
-        for call, outcome in batch:
-            call.close()
-            outcome.set_exception(concurrent.futures.CancelledError())
-        super().close(clean_up)
+        for call in batch:
+            self._start(call)
 
 
-def _pass_on(outcome: concurrent.futures.Future[T], task: asyncio.Task[T]) -> None:
-    error = concurrent.futures.CancelledError() if task.cancelled() else task.exception()
-    if error is None:
-        outcome.set_result(task.result())
-    else:
-        outcome.set_exception(error)
+def _call_soon(
+    loop: asyncio.AbstractEventLoop | None, work: Callable[..., object], *arguments: object
+) -> None:
+    """Passes work to an event loop, unless another thread has closed it."""
+    if loop is not None:
+        try:
+            loop.call_soon_threadsafe(work, *arguments)
+        except RuntimeError:
+            if not loop.is_closed():
+                raise
 
 
 async def _wind_up(clean_up: CleanUp | None) -> None:

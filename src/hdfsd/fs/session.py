@@ -7,6 +7,7 @@ import logging
 import os
 import sys
 import threading
+import time
 from collections.abc import Callable
 
 from hdfsd.base.errors import HdfsdError
@@ -24,6 +25,8 @@ log = logging.getLogger(__name__)
 UNASKED_CLOSE_S = 10.0
 """How long the garbage collector and the exit of the process wait for files that the program did
 not close."""
+SWEEP_S = 1.0
+"""How often unused connections to DataNodes are checked for their expiry, while there are any."""
 
 
 class Session:
@@ -52,13 +55,26 @@ class Session:
             real_user=real_user,
             keeps_connections=keeps_connections,
         )
-        self.paused_reads = PausedReads()
+        self.paused_reads = PausedReads(self._sweep_later)
+        self._sweep_due_s = 0.0
+        if (idle := self.hdfs.datanodes.idle) is not None:
+            idle.on_keep = self._sweep_later
         self.pid = os.getpid()
         self.uploads: set[Upload] = set()
         self._heartbeat_s = settings.data.heartbeat_ms / 1000
         self._renewers: list[threading.Thread] = []
         self._starting = threading.RLock()
         self._closed = threading.Event()
+
+    def _sweep_later(self) -> None:
+        if (now_s := time.monotonic()) >= self._sweep_due_s:
+            self._sweep_due_s = now_s + SWEEP_S
+            self._runner.call_at(self._sweep_due_s, self._sweep)
+
+    def _sweep(self) -> None:
+        idle, has_paused = self.hdfs.datanodes.idle, self.paused_reads.sweep()
+        if (idle is not None and idle.sweep()) or has_paused:
+            self._sweep_later()
 
     def upload(self, path: str, writer: FileWriter) -> Upload:
         """Keeps the lease and the pipeline of a writer alive until its upload ends."""

@@ -30,7 +30,6 @@ class ReadFile(AbstractBufferedFile):  # type: ignore[misc]
 
     DEFAULT_BLOCK_SIZE = 1 << 20
     cache: Any
-    loc: int
 
     def __init__(
         self,
@@ -42,46 +41,72 @@ class ReadFile(AbstractBufferedFile):  # type: ignore[misc]
         **options: Any,
     ) -> None:
         self._fetch_range = fetch
+        # DuckDB's threads call `seek` and then `read` on one file, and hold only the GIL. Python
+        # may switch threads when it enters a method, so `read` would find another thread's
+        # position. A partial passes its keywords on before that point, so they hold the position.
+        read = partial(self._read_from, start=0)
+        self._position = read.keywords
+        if type(self) is ReadFile:
+            self.read = read
         super().__init__(fs, path, "rb", **{**options, "size": size})
+
+    @property
+    def loc(self) -> int:
+        start: int = self._position["start"]
+        return start
+
+    @loc.setter
+    def loc(self, start: int) -> None:
+        self._position["start"] = start
+
+    def seek(self, loc: int, whence: int = 0) -> int:
+        """Sets the position as its last step, so that no other thread runs before it returns."""
+        if whence not in (0, 1, 2):
+            raise ValueError(f"invalid whence ({whence}, should be 0, 1 or 2)")
+        start: int = int(loc) + (0, self.loc, self.size)[whence]
+        if start < 0:
+            raise ValueError("Seek before start of file")
+        self._position["start"] = start
+        return start
 
     def readline(self, size: int | None = -1) -> bytes:
         """Reads a line. The inherited method has no limit, and copies the whole buffer for each
         line."""
-        left = self.size if size is None or size < 0 else size
+        start = self._position["start"]
+        end = start + (self.size if size is None or size < 0 else size)
         parts = []
-        while left and (part := self._line_part(left)):
+        while start < end and (part := self._line_part(start, end)):
             parts.append(part)
-            left -= len(part)
+            start += len(part)
             if part.endswith(b"\n"):
                 break
+        self._position["start"] = start
         return b"".join(parts)
 
-    def _line_part(self, size: int) -> bytes:
-        start = self.loc
-        if isinstance(self.cache, ReadAhead):
-            part = self.cache.line_part(start, start + size)
-        else:
-            part = b"".join(self.read(min(size, LINE_BYTES)).partition(b"\n")[:2])
-        self.loc = start + len(part)
-        return part
+    def _line_part(self, start: int, end: int) -> bytes:
+        if isinstance(cache := self.cache, ReadAhead):
+            return cache.line_part(start, end)
+        data = self._read_from(min(end - start, LINE_BYTES), start=start)
+        return b"".join(data.partition(b"\n")[:2])
 
-    def read(self, length: int | None = -1) -> bytes:
-        """Reads without the statistics that the inherited method formats for each call."""
+    def _read_from(self, length: int | None = -1, *, start: int) -> bytes:
+        length = -1 if length is None else int(length)
         if self.closed:
             raise ValueError("I/O operation on closed file.")
-        end = self.size if length is None or length < 0 else self.loc + int(length)
-        data: bytes = self.cache._fetch(self.loc, end) if end > self.loc else b""
-        self.loc += len(data)
+        end = self.size if length < 0 else start + length
+        data: bytes = self.cache._fetch(start, end) if end > start else b""
+        self._position["start"] = start + len(data)
         return data
 
-    def readinto(self, buffer: WriteableBuffer) -> int:
-        if not isinstance(self.cache, ReadAhead):
-            return int(super().readinto(buffer))
-        target, count = memoryview(buffer).cast("B"), 0
-        for view in self.cache.views(self.loc, self.loc + len(target)):
+    def readinto(self, b: WriteableBuffer) -> int:
+        start = self._position["start"]
+        if not isinstance(cache := self.cache, ReadAhead):
+            return int(super().readinto(b))
+        target, count = memoryview(b).cast("B"), 0
+        for view in cache.views(start, start + len(target)):
             target[count : count + len(view)] = view
             count += len(view)
-        self.loc += count
+        self._position["start"] = start + count
         return count
 
     def close(self) -> None:
@@ -89,6 +114,7 @@ class ReadFile(AbstractBufferedFile):  # type: ignore[misc]
         if isinstance(cache := getattr(self, "cache", None), ReadAhead):
             cache.close()
         super().close()
+        self.__dict__.pop("read", None)  # The partial forms a reference cycle with this file.
 
 
 class WriteFile(AbstractBufferedFile):  # type: ignore[misc]

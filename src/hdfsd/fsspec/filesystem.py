@@ -3,22 +3,22 @@
 from __future__ import annotations
 
 import errno
+import inspect
 import io
 import os
 import stat
 import time
 import uuid
 import weakref
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
-from functools import lru_cache, partial
+from functools import partial
 from glob import has_magic
+from pathlib import PurePath
 from shutil import copyfileobj
 from typing import Any, Self
 
-from fsspec import AbstractFileSystem
-from fsspec.callbacks import DEFAULT_CALLBACK, Callback
 from fsspec.utils import stringify_path
 
 from hdfsd.base import paths, uris
@@ -35,7 +35,8 @@ from hdfsd.fs.os_errors import os_error, os_errors
 from hdfsd.fsspec import infos, locations
 from hdfsd.fsspec.files import ReadFile, WriteFile
 from hdfsd.fsspec.infos import Info
-from hdfsd.fsspec.overlap import WIDTH, CopyPlan, copy_all, outcomes, overlapped
+from hdfsd.fsspec.many_files import ManyFiles
+from hdfsd.fsspec.overlap import WIDTH, outcomes, width_of
 from hdfsd.fsspec.read_ahead import ReadAhead
 from hdfsd.io.security.login import login_of
 from hdfsd.io.site import read_configuration
@@ -74,7 +75,7 @@ class _StripProtocol:
         return instance._absolute(path)
 
 
-class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
+class HdfsdFileSystem(ManyFiles):
     """HDFS through hdfsd's own client. Several threads may share an instance."""
 
     protocol = locations.SCHEME
@@ -107,13 +108,16 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
         `host` is a nameservice, a mount table or the host of a NameNode (default: fs.defaultFS).
         `conf_dir` has the site files (default: $HADOOP_CONF_DIR), and `settings` override their
         keys. `user` defaults to the owner of a ticket or token, then to $HADOOP_USER_NAME, then to
-        the user of the process. `replication` and `block_size` apply to new files.
+        the user of the process. `replication` and `block_size` apply to new files. `batch_size` is
+        the number of files on which one call may work at a time (default: 8 reads, or one write).
 
         Libraries pass the remaining options to every file system. They change nothing here, as in
         fsspec's local one: listings are always current, and `async_impl` tells callers such as Zarr
         to run the methods in threads.
         """
         super().__init__()
+        self._batch_size = batch_size
+        port = None if port in (0, "0") else port  # pyarrow passes 0 if there is no port.
         chosen = {"dfs.replication": replication, "dfs.blocksize": block_size}
         values = {**(settings or {}), **{k: v for k, v in chosen.items() if v is not None}}
         try:
@@ -153,6 +157,18 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
         absolute = self._absolute(path)
         with os_errors(absolute):
             yield self._clusters.files, absolute
+
+    def _width(self, paths: Iterable[object], default: int, batch_size: int | None = None) -> int:
+        width = width_of(batch_size or self._batch_size, default)
+        # Helper threads must not run the program's own methods or classes of paths.
+        may_overlap = (
+            width > 1
+            and all(isinstance(path, str | PurePath) for path in paths)
+            and vars(self).keys().isdisjoint(_METHODS)
+            and all(getattr(type(self), name) is method for name, method in _METHODS.items())
+            and isinstance(inspect.getattr_static(self, "_strip_protocol"), _StripProtocol)
+        )
+        return width if may_overlap else 1
 
     # -- names
 
@@ -206,9 +222,6 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
             children = infos.of_children(hdfs, path)
         return children if detail else [child["name"] for child in children]
 
-    def sizes(self, paths: Sequence[StrPath]) -> list[int]:
-        return overlapped(self.size, list(paths))
-
     def _type(self, path: StrPath) -> str | None:
         """Returns "file", "directory" or None. The inherited tests would also take an unreachable
         cluster for a missing file."""
@@ -259,26 +272,31 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
         found: dict[str, Info] = {}
         top = self._absolute(path)
 
-        def listing(place: tuple[str, int]) -> list[Info]:
-            children = self.ls(place[0])
-            if withdirs and place[1] == 1:
+        def listing(directory: str) -> list[Info]:
+            children = self.ls(directory)
+            if withdirs and directory == top:
                 found[top] = self.info(top)
             return children
 
         handled = (OSError,) if callable(on_error) else (*_MISSING, PermissionError)
+        width = 1 if callable(on_error) else self._width((), WIDTH, kwargs.get("batch_size"))
         pending = [(top, 1)]
+        listed: dict[str, list[Info] | Exception] = {}
         while pending:
-            places, pending = pending, []
-            listings = outcomes(listing, places, handled)
-            for (_, depth), children in zip(places, listings, strict=True):
-                if isinstance(children, OSError) and not isinstance(children, _MISSING):
-                    _handle(on_error, children)
-                for child in () if isinstance(children, Exception) else children:
-                    is_directory = child["type"] == "directory"
-                    if withdirs or not is_directory:
-                        found[child["name"]] = child
-                    if is_directory and depth != maxdepth:
-                        pending.append((child["name"], depth + 1))
+            if pending[-1][0] not in listed:
+                # The next directories are listed ahead, but their errors keep the walk's order.
+                names = [name for name, _ in pending[-width * width :][::-1] if name not in listed]
+                listed.update(zip(names, outcomes(listing, names, handled, width), strict=True))
+            directory, depth = pending.pop()
+            children = listed.pop(directory)
+            if isinstance(children, OSError) and not isinstance(children, _MISSING):
+                _handle(on_error, children)
+            for child in () if isinstance(children, Exception) else children:
+                is_directory = child["type"] == "directory"
+                if withdirs or not is_directory:
+                    found[child["name"]] = child
+                if is_directory and depth != maxdepth:
+                    pending.append((child["name"], depth + 1))
         return dict(sorted(found.items())) if detail else sorted(found)
 
     def glob(self, path: StrPath, maxdepth: int | None = None, **kwargs: Any) -> Any:
@@ -541,88 +559,13 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
         self, path: StrPath, start: int | None = None, end: int | None = None, **kwargs: Any
     ) -> bytes:
         """Returns the bytes that the slice `[start:end]` of the content would have."""
-        path = self._absolute(path)
-        ranges = self._ranges(path)
-        start, end, _ = slice(start, end).indices(ranges.length)
-        return self._read(path, ranges, start, end)
+        return self._slices(path)(start, end)
 
-    def cat(
-        self, path: Any, recursive: bool = False, on_error: str = "raise", **kwargs: Any
-    ) -> Any:
-        """Returns the content of a file, or a dictionary for a list, a pattern or a tree."""
-        names = self.expand_path(path, recursive=recursive, **kwargs)
-        read: Callable[[str], bytes] = partial(self.cat_file, **kwargs)
-        if len(names) == 1 and not isinstance(path, list) and names[0] == self._absolute(path):
-            return read(names[0])
-        found = outcomes(read, names, () if on_error == "raise" else (Exception,))
-        pairs = zip(names, found, strict=True)
-        return {name: one for name, one in pairs if on_error == "return" or isinstance(one, bytes)}
-
-    def cat_ranges(
-        self,
-        paths: list[StrPath],
-        starts: Any,
-        ends: Any,
-        max_gap: int | None = None,
-        on_error: str = "return",
-        **kwargs: Any,
-    ) -> list[bytes | Exception]:
-        """Returns a range of each path. Ranges of one file share its block locations."""
-        if max_gap is not None:
-            raise NotImplementedError("max_gap is not supported")
-        if not isinstance(paths, list):
-            raise TypeError("paths must be a list")
-        bounds = (one if isinstance(one, list) else [one] * len(paths) for one in (starts, ends))
-        opened = lru_cache(maxsize=4 * WIDTH)(self._ranges)
-
-        def read(wanted: tuple[Any, ...]) -> bytes:
-            ranges = opened(path := self._absolute(wanted[0]))
-            start, end, _ = slice(*wanted[1:]).indices(ranges.length)
-            return self._read(path, ranges, start, end)
-
-        items = list(zip(paths, *bounds, strict=True))
-        return outcomes(read, items, (Exception,) if on_error == "return" else ())
-
-    def get(
-        self,
-        rpath: Any,
-        lpath: Any,
-        recursive: bool = False,
-        callback: Callback = DEFAULT_CALLBACK,
-        maxdepth: int | None = None,
-        **kwargs: Any,
-    ) -> None:
-        super().get(rpath, lpath, recursive, plan := CopyPlan(), maxdepth, **kwargs)
-        pairs = [(remote, local) for local, remote in plan.pairs]
-        width = self._width([str(kwargs.get("outfile", local)) for _, local in pairs])
-        copy_all(partial(self.get_file, **kwargs), pairs, callback, width)
-
-    def put(
-        self,
-        lpath: Any,
-        rpath: Any,
-        recursive: bool = False,
-        callback: Callback = DEFAULT_CALLBACK,
-        maxdepth: int | None = None,
-        **kwargs: Any,
-    ) -> None:
-        super().put(lpath, rpath, recursive, plan := CopyPlan(), maxdepth, **kwargs)
-        width = self._width([self._absolute(remote) for _, remote in plan.pairs])
-        # The mode "create" refuses a directory that the copy of a child has created first.
-        width = 1 if kwargs.get("mode") == "create" else width
-        copy_all(partial(self.put_file, **kwargs), plan.pairs, callback, width)
-
-    def pipe(self, path: Any, value: bytes | None = None, **kwargs: Any) -> None:
-        if isinstance(path, dict):
-            width = self._width([self._absolute(name) for name in path])
-            overlapped(lambda name: self.pipe_file(name, path[name], **kwargs), list(path), width)
-        else:
-            super().pipe(path, value, **kwargs)
-
-    def _width(self, targets: Sequence[str]) -> int:
-        """Returns how many of these files may be written at a time. The order matters for equal
-        targets, and for the renames at the end of a transaction."""
-        return 1 if self._intrans or len(set(targets)) < len(targets) else WIDTH
+    def _slices(self, path: StrPath) -> Callable[[int | None, int | None], bytes]:
+        ranges = self._ranges(name := self._absolute(path))
+        return lambda start, end: self._read(
+            name, ranges, *slice(start, end).indices(ranges.length)[:2]
+        )
 
     def pipe_file(
         self, path: StrPath, value: bytes, mode: str = "overwrite", **kwargs: Any
@@ -648,11 +591,19 @@ class HdfsdFileSystem(AbstractFileSystem):  # type: ignore[misc]
         if self.isdir(source):
             self.makedirs(target, exist_ok=True)
             return
-        with self.open(source, "rb") as reading:
+        with self.open(source, "rb", cache_type="none") as reading:
             if source == target:
                 raise _error(errno.EINVAL, source, "the source and the target are the same file")
             with self.open(target, "wb", **kwargs) as writing:
                 copyfileobj(reading, writing, self.blocksize)
+
+
+_METHODS = {
+    name: method
+    for name, method in inspect.getmembers(HdfsdFileSystem, inspect.isfunction)
+    if not name.startswith("__")
+}
+"""The methods as they are before a program overrides or patches any."""
 
 
 def _handle(on_error: OnError, error: OSError) -> None:

@@ -11,7 +11,7 @@ import asyncio
 import math
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, NamedTuple, Protocol, cast
+from typing import Any, Protocol, cast
 
 from hdfsd.base.errors import (
     ConfigError,
@@ -84,15 +84,6 @@ class _Pending:
     deadline_ms: int
     due_s: float
     retry_count: int
-
-
-class Detached(NamedTuple):
-    """An authenticated connection that has left its client and its event loop."""
-
-    address: Address
-    socket: Any
-    core: ClientConnection
-    wrapped: SaslFrames | None
 
 
 class RpcClient:
@@ -238,10 +229,6 @@ class RpcClient:
         """The socket of the open connection, or None."""
         transport = self._link and self._link._transport
         return transport.get_extra_info("socket") if transport else None
-
-    def detach(self) -> Detached | None:
-        """Gives the connection away if it is open and idle. The next call connects again."""
-        return None if self._link is None else self._link.detach()
 
     async def disconnect(self, reason: str) -> None:
         """Ends the connection. Calls without an answer fail, and the next call connects again."""
@@ -566,17 +553,6 @@ class _Link(asyncio.Protocol):
     def _end_handshake(self, handshake: ClientHandshake, error: LinkError) -> None:
         if not handshake.has_new_ticket:
             self._end(error)
-
-    def detach(self) -> Detached | None:
-        transport, address = self._transport, self._client.address
-        if transport is None or self.awaits_reply() or transport.get_write_buffer_size():
-            return None
-        try:
-            copy = transport.get_extra_info("socket").dup()
-        except OSError:
-            return None
-        self._end(_lost(address, Disconnect("the connection was given away")))
-        return Detached(address, copy, self._core, self._wrapped)
 
     async def abandon(self, reason: str) -> None:
         self._end(_lost(self._client.address, Disconnect(reason)))

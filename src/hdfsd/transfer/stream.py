@@ -12,7 +12,7 @@ import re
 import socket
 import time
 from collections.abc import Callable, Sequence
-from typing import Any, Self, TypeVar
+from typing import Any, NoReturn, Self, TypeVar
 
 from hdfsd.base.errors import ConnectFailed, DeadlineExceeded, LinkError, PeerError
 from hdfsd.base.ids import Address
@@ -161,6 +161,11 @@ class Stream:
         """Returns the error for a peer that did not read its data for too long."""
         return DeadlineExceeded(f"{self.peer} accepted no data for {self._send_ms} ms")
 
+    def _fail(self, error: OSError) -> NoReturn:
+        if isinstance(error, TimeoutError) and error.errno is None:
+            raise error  # It comes from the program's signal handler, not from the kernel.
+        raise LinkError(f"{self.peer}: {error}") from error
+
     def fileno(self) -> int:
         return self._sock.fileno()
 
@@ -174,7 +179,7 @@ class Stream:
         except BlockingIOError:
             raise self.silence() from None
         except OSError as error:
-            raise LinkError(f"{self.peer}: {error}") from error
+            self._fail(error)
         if count == 0:
             raise LinkError(f"{self.peer} closed the connection")
         self.end += count
@@ -253,7 +258,7 @@ class Stream:
         except BlockingIOError:
             raise self.stalled() from None
         except OSError as error:
-            raise LinkError(f"{self.peer}: {error}") from error
+            self._fail(error)
 
     def send_more(self, data: BytesLike) -> None:
         """Sends all of `data`, but lets the kernel hold it back for the bytes that are sent
@@ -263,7 +268,7 @@ class Stream:
         except BlockingIOError:
             raise self.stalled() from None
         except OSError as error:
-            raise LinkError(f"{self.peer}: {error}") from error
+            self._fail(error)
 
     # -- ending
 
@@ -322,11 +327,19 @@ def _places_of(address: Address) -> Sequence[tuple[Any, ...]]:
     return socket.getaddrinfo(address.host, address.port, type=socket.SOCK_STREAM)
 
 
+def _socket_class() -> type[socket.socket]:
+    if socket.socket.__module__.startswith("gevent."):
+        from hdfsd.transfer.green_socket import GreenSocket
+
+        return GreenSocket
+    return socket.socket
+
+
 def _connected(address: Address, timeout_ms: int, on_socket: OnSocket | None) -> socket.socket:
     """Connects to the first of the host's addresses that answers. Raises OSError."""
     last_error = OSError("the name has no address")
     for family, kind, protocol, _, place in _places_of(address):
-        sock = socket.socket(family, kind, protocol)
+        sock = _socket_class()(family, kind, protocol)
         try:
             if on_socket is not None:
                 on_socket(sock)

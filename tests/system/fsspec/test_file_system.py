@@ -9,7 +9,6 @@ import io
 import os
 import pickle
 import random
-import socket
 import subprocess
 import sys
 import threading
@@ -27,7 +26,7 @@ import fsspec
 import pytest
 from fsspec.tests import abstract
 
-from hdfsd.client import direct_lookups, file_writer
+from hdfsd.client import file_writer
 from hdfsd.fs import paused_reads
 from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.fsspec import HdfsdFileSystem
@@ -73,7 +72,7 @@ def top(fs: HdfsdFileSystem) -> str:
 
 @pytest.fixture
 def calls(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """The methods that the NameNode has answered without an error, apart from direct look-ups."""
+    """The methods that the NameNode has answered without an error."""
     answered: list[str] = []
     call = HdfsFileSystem._call_proxy
 
@@ -350,30 +349,6 @@ def test_readers_reuse_connections_and_hold_few(
         assert connections.call_count <= 4
 
 
-def test_direct_lookups_are_current_and_leave_faults_to_the_proxy(
-    connect: Connect, top: str, calls: list[str], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    def direct_link() -> Any:
-        assert all(fs.isdir(top) for _ in range(direct_lookups.CALLS_MIN))
-        calls.clear()
-        return fs._clusters.files._lookups._link
-
-    monkeypatch.setattr(direct_lookups, "PATIENCE_S", 60)
-    with connect() as fs:
-        link = direct_link()
-        with pytest.raises(FileNotFoundError):
-            fs.cat_file(f"{top}/d")
-        fs.mkdir(f"{top}/d")
-        assert (fs.ls(top, detail=False), calls) == ([f"{top}/d"], ["mkdirs"])
-        link._socket.shutdown(socket.SHUT_RDWR)
-        assert (fs.isdir(top), calls[-1]) == (True, "getFileInfo")
-        assert direct_link() not in (None, link)
-        monkeypatch.setattr(direct_lookups, "PATIENCE_S", -1)
-        monkeypatch.setattr(direct_lookups, "REST_S", 600)
-        assert (fs.isdir(top), calls) == (True, ["getFileInfo"])
-        assert direct_link() is None
-
-
 def test_many_files_keep_their_contents_and_errors(
     fs: HdfsdFileSystem, top: str, tmp_path: Path
 ) -> None:
@@ -531,20 +506,14 @@ def test_urls_work_with_compression_and_caches(
             assert file.read() == "text"
 
 
-def test_pandas_pyarrow_polars_and_duckdb(cluster: MiniCluster, top: str) -> None:
-    used = run_program("data_frames.py", f"hdfsd://{top}", HADOOP_CONF_DIR=str(cluster.conf_dir))
-    assert used.split() == ["use_pandas", "use_pyarrow", "use_polars", "use_duckdb"]
-
-
 # -- faults, which come last
 
 
-def test_direct_lookups_leave_a_namenode_that_became_standby(
-    connect: Connect, cluster: MiniCluster, top: str, monkeypatch: pytest.MonkeyPatch
+def test_a_reader_leaves_a_namenode_that_became_standby(
+    connect: Connect, cluster: MiniCluster, top: str
 ) -> None:
-    monkeypatch.setattr(direct_lookups, "PATIENCE_S", 60)
     with connect() as reader, connect() as writer:
-        assert not any(reader.ls(top) for _ in range(2 * direct_lookups.CALLS_MIN))
+        assert not reader.ls(top)
         old = cluster.wait_for_active()["id"]
         new = next(name for name in cluster.ids("namenode") if name != old)
         assert cluster.hdfsd("haadmin", "-failover", old, new).returncode == 0

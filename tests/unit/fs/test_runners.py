@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -34,6 +36,27 @@ def test_calls_overlap_and_close_ends_those_that_wait() -> None:
     with pytest.raises(LinkError, match="Filesystem closed"):
         runner.run(wait_forever())
     runner.close(None)
+
+
+def test_a_call_may_interrupt_another_at_each_line() -> None:
+    """The trace function acts like a signal handler, which also waits for a helper thread."""
+    runner, numbers, results = ThreadRunner(60), itertools.count(), []
+
+    def interrupt(*_: object) -> object:
+        results.append(runner.run(asyncio.sleep(0, next(numbers))))
+        results.append(pool.submit(runner.run, asyncio.sleep(0, next(numbers))).result(60))
+        return interrupt
+
+    runner.run(asyncio.sleep(0))
+    with ThreadPoolExecutor(1) as pool:
+        former = sys.gettrace()
+        sys.settrace(interrupt)
+        try:
+            outer = runner.run(asyncio.sleep(0.01, "outer"))
+        finally:
+            sys.settrace(former)
+    runner.close(None)
+    assert (outer, results) == ("outer", list(range(max(20, next(numbers)))))
 
 
 async def count_tasks() -> int:

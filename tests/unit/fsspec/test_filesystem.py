@@ -43,6 +43,18 @@ def test_an_instance_accepts_only_urls_of_its_own_cluster_and_user() -> None:
             fs.unstrip_protocol(url)
 
 
+def test_the_default_port_and_zero_leave_a_nameservice_what_it_is() -> None:
+    def hosts(*place: Any, **keys: str) -> list[str]:
+        return sorted(map(str, HdfsdFileSystem(*place, settings=HA | keys)._namenodes))
+
+    both = ["h1:8020", "h2:8020"]
+    assert hosts("ns", 8020) == hosts("ns", 0) == hosts("ns:0") == hosts(None, 0) == both
+    assert hosts(**{"fs.defaultFS": "hdfs://ns:8020"}) == both
+    assert (hosts("h1", 0), hosts("ns", 9000)) == (["h1:8020"], ["ns:9000"])
+    assert hosts("ns", 8020, **{"dfs.namenode.rpc-address.ns.nn1": "ns:8020"}) == ["ns:8020"]
+    assert HdfsdFileSystem(settings=HA).unstrip_protocol("hdfs://ns:8020/a") == "hdfsd://ns/a"
+
+
 def test_the_instance_cache_follows_the_environment(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -10,7 +10,7 @@ from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import default_of
-from hdfsd.config.nameservices import namenodes
+from hdfsd.config.nameservices import logical_authority, namenodes
 
 FILES_KEY, TEXTS_KEY = "hadoop.token.files", "hadoop.tokens"
 
@@ -35,10 +35,11 @@ class TokenSources:
             with suppress(ConfigError, NotBuilt):
                 nameservices += ((node.rpc, name) for node in namenodes(conf, name))
         default = uris.default_filesystem(conf.get("fs.defaultFS") or "local")
+        authority = default.authority if default.scheme.lower() == "hdfs" else ""
         return cls(
             files=tuple(conf.get_list(FILES_KEY)),
             texts=tuple(conf.get_list(TEXTS_KEY)),
             uses_ip=conf.value("hadoop.security.token.service.use_ip"),
             nameservices=tuple(nameservices),
-            default_authority=default.authority if default.scheme.lower() == "hdfs" else "",
+            default_authority=logical_authority(conf, authority),
         )
