@@ -1,4 +1,4 @@
-"""Data. The retired shortcut for look-ups. It always declines, so the proxy makes each call."""
+"""Adapter. The retired shortcut for look-ups. It always declines, so the proxy makes each call."""
 
 from __future__ import annotations
 

@@ -63,9 +63,10 @@ class ManyFiles(AbstractFileSystem):  # type: ignore[misc]
             raise NotImplementedError("max_gap is not supported")
         if not isinstance(paths, list):
             raise TypeError("paths must be a list")
-        if (width := self._width(paths, WIDTH, kwargs.get("batch_size"))) == 1:
+        width = self._width(paths, WIDTH, kwargs.get("batch_size"))
+        bounds = [one if isinstance(one, list) else [one] * len(paths) for one in (starts, ends)]
+        if width == 1 or any(len(one) != len(paths) for one in bounds):
             return super().cat_ranges(paths, starts, ends, on_error=on_error, **kwargs)
-        bounds = (one if isinstance(one, list) else [one] * len(paths) for one in (starts, ends))
         slices = lru_cache(maxsize=4 * width)(self._slices)
         items = list(zip(paths, *bounds, strict=True))
         caught = (Exception,) if on_error == "return" else ()
