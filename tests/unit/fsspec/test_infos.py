@@ -30,7 +30,7 @@ def test_a_row_and_its_status_are_described_alike() -> None:
         assert infos._of_row(row, "/a") == infos._of_status(_status_of(row, "/a"))
 
 
-@pytest.mark.skipif(not native.AVAILABLE, reason="needs the extension")
+@pytest.mark.usefixtures("extension")
 def test_the_extension_agrees_or_declines() -> None:
     reply, decode = listing(), native.extension.listed_infos
     rows = reply.dirList.partialListing

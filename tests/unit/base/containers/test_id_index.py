@@ -48,7 +48,7 @@ def test_random_changes(seed: int) -> None:
         assert [FIRST + row for run in index.runs() for row in run if row >= 0] == sorted(model)
 
 
-@pytest.mark.skipif(not native.AVAILABLE, reason="the extension is missing")
+@pytest.mark.usefixtures("extension")
 @pytest.mark.parametrize("count", [0, 1, 2, 5000])
 def test_the_extension_finds_unevenly_spread_ids(count: int) -> None:
     dice, index = random.Random(count), IdIndex(5, -1)

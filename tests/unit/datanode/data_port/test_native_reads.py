@@ -16,7 +16,6 @@ from unittest.mock import Mock
 
 import pytest
 
-from hdfsd.base import native
 from hdfsd.datanode.data_port import native_reads, xceiver
 from hdfsd.datanode.data_port.xceiver import Xceiver
 from hdfsd.datanode.disk.volume import Volume
@@ -31,7 +30,7 @@ from tests.support.fakes.domain_cluster import DATA, DomainCluster, domain_clust
 from tests.support.waiting import wait_for
 from tests.unit.datanode.short_circuit.test_domain_server import CHANGES, VALID, Client
 
-pytestmark = pytest.mark.skipif(not native.AVAILABLE, reason="the extension is missing")
+pytestmark = pytest.mark.usefixtures("extension")
 COUNTERS = (
     *("BlocksRead", "BytesRead", "ReadsFromLocalClient", "ReadsFromRemoteClient"),
     *("RemoteBytesRead", "ReadBlockOp", "BlocksGetLocalPathInfo"),

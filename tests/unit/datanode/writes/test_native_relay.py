@@ -27,7 +27,7 @@ from hdfsd.wire.messages import data_transfer
 from hdfsd.wire.packets import Status, packet_header
 from tests.support.waiting import wait_for
 
-pytestmark = pytest.mark.skipif(not native.AVAILABLE, reason="the extension is missing")
+pytestmark = pytest.mark.usefixtures("extension")
 DATA = random.Random(1).randbytes(12 << 20)
 CHECKSUMS = [ChunkChecksum(), ChunkChecksum(), ChunkChecksum(ChecksumType.CRC32, 100)]
 FULL_BYTES = 126 * 512

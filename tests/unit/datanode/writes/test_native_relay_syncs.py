@@ -12,7 +12,6 @@ from typing import Any
 
 import pytest
 
-from hdfsd.base import native
 from hdfsd.base.errors import LinkError
 from hdfsd.datanode.disk.replica_files import ReplicaFiles
 from hdfsd.datanode.disk.volume import Volume
@@ -25,7 +24,7 @@ from tests.support.real.c_libraries import compiled
 from tests.support.waiting import wait_for
 from tests.unit.datanode.transfer.test_stalled_writes import HOUR_MS, patient_nodes, watching
 
-pytestmark = pytest.mark.skipif(not native.AVAILABLE, reason="the extension is missing")
+pytestmark = pytest.mark.usefixtures("extension")
 DATA = bytes(range(250)) * 20
 
 

@@ -46,7 +46,7 @@ from hdfsd.wire.packets import (
 )
 from tests.support.waiting import wait_for
 
-pytestmark = pytest.mark.skipif(not native.AVAILABLE, reason="the extension is missing")
+pytestmark = pytest.mark.usefixtures("extension")
 DATA = bytes(range(250)) * 4
 PATIENT_MS = 600_000
 NOW_MS = 1_700_000_000_000
