@@ -73,10 +73,16 @@ def set_sizes() -> Iterator[SetSizes]:
         yield lambda **sizes: stack.enter_context(default_sizes(**sizes))
 
 
+@pytest.fixture(params=[pytest.param("planted", marks=pytest.mark.planted), "unplanted"])
+def find_bug(request: pytest.FixtureRequest) -> Callable[..., None]:
+    """Runs a test twice: a seed must find the planted bug, and must hold without that bug."""
+    from tests.sim import bug_search
+
+    return bug_search.find_planted if request.param == "planted" else bug_search.hold_unplanted
+
+
 def missing(what: str) -> None:
-    """Skips the test, or fails it where everything must be there (CI=true)."""
-    if os.environ.get("CI") == "true":
-        pytest.fail(f"{what}, and CI=true lets nothing be skipped")
+    """Skips a test whose program is missing. With CI=true, tests.support.skips fails it."""
     pytest.skip(what)
 
 

@@ -13,7 +13,7 @@ from hdfsd.namespace.query import snapshot_changes, status
 from hdfsd.namespace.state import batch_freeing, removal
 from hdfsd.namespace.state.inode import NO_ROW
 from tests.campaigns import run
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 
 pytestmark = pytest.mark.sim
 
@@ -68,7 +68,6 @@ def count_before_the_cleanup(patch: pytest.MonkeyPatch) -> None:
     ],
 )
 def test_a_planted_bug_is_found(
-    plant: Callable[[pytest.MonkeyPatch], None], found: str, monkeypatch: pytest.MonkeyPatch
+    plant: Callable[[pytest.MonkeyPatch], None], found: str, find_bug: FindBug
 ) -> None:
-    plant(monkeypatch)
-    must_be_found(_result_of, range(400), found)
+    find_bug(plant, _result_of, range(400), found)

@@ -12,7 +12,7 @@ from hdfsd.blocks import reconcile
 from hdfsd.blocks.datanodes import Scan, Storage
 from hdfsd.blocks.repair.surplus import Surplus
 from tests.campaigns.run import failure_of
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 
 pytestmark = pytest.mark.sim
 SEEDS_PER_TEST = 18
@@ -51,7 +51,6 @@ def batch_deletes_unchecked(monkeypatch: pytest.MonkeyPatch) -> None:
     ],
 )
 def test_a_planted_bug_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: Callable[[pytest.MonkeyPatch], None], found: str
+    find_bug: FindBug, plant: Callable[[pytest.MonkeyPatch], None], found: str
 ) -> None:
-    plant(monkeypatch)
-    must_be_found(_result_of, range(400), found)
+    find_bug(plant, _result_of, range(400), found)

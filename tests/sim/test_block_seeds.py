@@ -22,7 +22,7 @@ from hdfsd.sim.blocks.faults import (
 from hdfsd.sim.blocks.seeds import run_seed
 from tests.sim import planted_blocks as bugs
 from tests.sim import planted_deletions as deletions
-from tests.sim.bug_search import must_be_found, must_reach
+from tests.sim.bug_search import FindBug, must_reach
 from tests.sim.planted import Plant
 
 pytestmark = pytest.mark.sim
@@ -90,14 +90,13 @@ PLANTED: list[tuple[Plant, tuple[str, ...], int, str]] = [
     ids=[f"{plant.__name__}: {faults[0]}" for plant, faults, _, _ in PLANTED],
 )
 def test_a_planted_bug_is_found(
-    monkeypatch: pytest.MonkeyPatch,
+    find_bug: FindBug,
     plant: Plant,
     faults: tuple[str, ...],
     first_seed: int,
     found: str,
 ) -> None:
-    plant(monkeypatch)
-    must_be_found(partial(run_seed, only=faults), range(first_seed, first_seed + 300), found)
+    find_bug(plant, partial(run_seed, only=faults), range(first_seed, first_seed + 300), found)
 
 
 @pytest.mark.parametrize(
@@ -113,10 +112,9 @@ def test_a_planted_bug_is_found(
     ],
 )
 def test_a_planted_bug_of_block_tokens_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: Plant, fault: str, first_seed: int, found: str
+    find_bug: FindBug, plant: Plant, fault: str, first_seed: int, found: str
 ) -> None:
-    plant(monkeypatch)
-    must_be_found(partial(run_seed, only=(fault,), tokens=True), range(first_seed, 100), found)
+    find_bug(plant, partial(run_seed, only=(fault,), tokens=True), range(first_seed, 100), found)
 
 
 @pytest.mark.parametrize("faults", [("fail over", "kill datanode"), BOTH_KILLED])
@@ -134,11 +132,10 @@ def test_block_tokens_work_through_failovers_and_restarts(faults: tuple[str, ...
     ],
 )
 def test_a_planted_bug_of_racks_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: Plant, fault: str, first_seed: int, found: str
+    find_bug: FindBug, plant: Plant, fault: str, first_seed: int, found: str
 ) -> None:
-    plant(monkeypatch)
     run = partial(run_seed, only=(fault,), racks=True)
-    must_be_found(run, range(first_seed, first_seed + 100), found)
+    find_bug(plant, run, range(first_seed, first_seed + 100), found)
 
 
 @pytest.mark.parametrize(
@@ -152,11 +149,10 @@ def test_a_planted_bug_of_racks_is_found(
     ],
 )
 def test_a_planted_bug_of_suspicion_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: Plant, fault: str, first_seed: int, found: str
+    find_bug: FindBug, plant: Plant, fault: str, first_seed: int, found: str
 ) -> None:
-    plant(monkeypatch)
     run = partial(run_seed, only=(fault,), suspicion=True)
-    must_be_found(run, range(first_seed, first_seed + 300), f"P17.* {found}")
+    find_bug(plant, run, range(first_seed, first_seed + 300), f"P17.* {found}")
 
 
 @pytest.mark.parametrize(
@@ -174,15 +170,18 @@ def test_a_planted_bug_of_suspicion_is_found(
     ids=lambda value: getattr(value, "__name__", ""),
 )
 def test_a_planted_bug_of_bad_disks_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: Plant, faults: tuple[str, ...], found: str
+    find_bug: FindBug, plant: Plant, faults: tuple[str, ...], found: str
 ) -> None:
-    plant(monkeypatch)
-    must_be_found(partial(run_seed, only=faults, sync_on_close=True), range(300), found)
+    find_bug(plant, partial(run_seed, only=faults, sync_on_close=True), range(300), found)
 
 
-def test_a_planted_bug_of_images_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    bugs.count_no_usage_in_images(monkeypatch)
-    must_be_found(partial(run_seed, only=("full report",)), range(100), "S5 at .* the usage of")
+def test_a_planted_bug_of_images_is_found(find_bug: FindBug) -> None:
+    find_bug(
+        bugs.count_no_usage_in_images,
+        partial(run_seed, only=("full report",)),
+        range(100),
+        "S5 at .* the usage of",
+    )
 
 
 @pytest.mark.parametrize(
@@ -194,12 +193,11 @@ def test_a_planted_bug_of_images_is_found(monkeypatch: pytest.MonkeyPatch) -> No
     ids=lambda value: getattr(value, "__name__", ""),
 )
 def test_a_planted_bug_of_deleted_open_files_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: Plant, found: str
+    find_bug: FindBug, plant: Plant, found: str
 ) -> None:
     """These bugs break invariant S4."""
-    plant(monkeypatch)
     run = partial(run_seed, only=("kill datanode",), open_deletions=True)
-    must_be_found(run, range(300), found)
+    find_bug(plant, run, range(300), found)
 
 
 @pytest.mark.parametrize(
@@ -214,10 +212,9 @@ def test_a_planted_bug_of_deleted_open_files_is_found(
     ids=lambda value: getattr(value, "__name__", ""),
 )
 def test_a_planted_bug_of_deferred_deletions_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: Plant, found: str
+    find_bug: FindBug, plant: Plant, found: str
 ) -> None:
-    plant(monkeypatch)
-    must_be_found(partial(run_seed, only=("maintenance",), trees=True), range(300), found)
+    find_bug(plant, partial(run_seed, only=("maintenance",), trees=True), range(300), found)
 
 
 def test_replicas_move_in_a_cluster_with_block_tokens() -> None:

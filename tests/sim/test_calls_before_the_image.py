@@ -68,6 +68,7 @@ def test_the_call_is_read_even_if_a_jump_of_the_clock_makes_the_image_look_old()
     play(jump_ms=3_600_000)
 
 
+@pytest.mark.planted
 def test_a_namenode_that_reads_only_at_its_start_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     restore = retry_cache_loader.RecentCalls.restore
     monkeypatch.setattr(

@@ -10,7 +10,7 @@ import pytest
 from hdfsd.quorum.reader import QuorumReader
 from hdfsd.sim.cluster_member_seeds import KINDS, run_seed
 from tests.sim import planted
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 from tests.sim.test_member_seeds import skip_the_joint_state, switch_without_the_last_segment
 
 pytestmark = pytest.mark.sim
@@ -54,8 +54,5 @@ def read_under_the_first_record(patch: pytest.MonkeyPatch) -> None:
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )
-def test_a_planted_bug_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, found: str
-) -> None:
-    plant(monkeypatch)
-    must_be_found(run_seed, range(20), found)
+def test_a_planted_bug_is_found(find_bug: FindBug, plant: planted.Plant, found: str) -> None:
+    find_bug(plant, run_seed, range(20), found)

@@ -13,7 +13,7 @@ from hdfsd.sim.directory_seeds import FAULTS, DirectoryRun, draw, run_seed
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.ports.world import SimWorld
 from tests.sim import planted
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 
 pytestmark = pytest.mark.sim
 
@@ -70,7 +70,6 @@ def lose_what_was_moved_aside(patch: pytest.MonkeyPatch) -> None:
     ids=lambda value: getattr(value, "__name__", ""),
 )
 def test_a_planted_bug_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, seeds: range, found: str
+    find_bug: FindBug, plant: planted.Plant, seeds: range, found: str
 ) -> None:
-    plant(monkeypatch)
-    must_be_found(run_seed, seeds, found)
+    find_bug(plant, run_seed, seeds, found)

@@ -68,6 +68,7 @@ def test_kinds_of_pairs_are_each_there_once() -> None:
     assert len({point.journal for pair in every_call.kinds_of_pairs() for point in pair}) == 3
 
 
+@pytest.mark.planted
 def test_a_planted_bug_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     planted.acknowledge_before_fsync(monkeypatch)
     assert "P1 at" in run([FaultPoint("jn1", "lose request", 0)]).failure

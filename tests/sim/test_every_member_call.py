@@ -36,6 +36,7 @@ def test_every_call() -> None:
     assert not failures([(point,) for point in singles()])
 
 
+@pytest.mark.planted
 def test_a_switch_without_the_joint_state_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     async def switch(record: MemberRecord) -> None:
         await record.store(record.current.joint().ended())

@@ -13,7 +13,7 @@ from hdfsd.sim.blocks.faults import SPOIL_UNIT
 from hdfsd.sim.blocks.group_checks import GroupChecker
 from hdfsd.sim.blocks.seeds import run_seed
 from tests.sim import planted_groups as bugs
-from tests.sim.bug_search import must_be_found, must_reach
+from tests.sim.bug_search import FindBug, must_reach
 from tests.sim.planted import Plant
 from tests.sim.planted_blocks import wrap
 
@@ -51,21 +51,16 @@ PLANTED: list[tuple[Plant, dict[str, object], int, str]] = [
     (bugs.overlook_two_units_on_one_datanode, MOVED, 1, "P12: .* two units on one DataNode"),
     (bugs.give_a_writer_one_datanode_twice, SPOILED, 0, "P5 at .* two units on one DataNode"),
 ]
-SLOW = (bugs.count_copies_instead_of_indices,)
 """The bugs that show only after a long wait for the repairs."""
 
 
 @pytest.mark.parametrize(
     ("plant", "options", "first_seed", "found"),
-    [
-        pytest.param(*row, id=row[0].__name__, marks=[pytest.mark.soak] * (row[0] in SLOW))
-        for row in PLANTED
-    ],
+    [pytest.param(*row, id=row[0].__name__) for row in PLANTED],
 )
-def test_a_planted_bug_is_found(monkeypatch, plant, options, first_seed, found):
-    plant(monkeypatch)
+def test_a_planted_bug_is_found(find_bug: FindBug, plant, options, first_seed, found):
     run = partial(run_seed, striped=True, **options)
-    must_be_found(run, range(first_seed, first_seed + 200), found)
+    find_bug(plant, run, range(first_seed, first_seed + 200), found)
 
 
 def test_units_survive_failovers_decommission_and_moves_during_their_reconstruction():

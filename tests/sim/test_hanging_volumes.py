@@ -170,6 +170,7 @@ BUGS = {
 
 
 @pytest.mark.parametrize("bug", BUGS)
+@pytest.mark.planted
 def test_a_planted_bug_is_noticed(bug: str, monkeypatch: pytest.MonkeyPatch) -> None:
     change, kind, fault = BUGS[bug]
     monkeypatch.setattr(*change)

@@ -12,7 +12,7 @@ from hdfsd.sim.journal_seeds import DISK_SEEDS, FAULTS, JournalRun, draw, run_se
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.ports.world import SimWorld
 from tests.sim import planted, planted_disks
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 
 pytestmark = pytest.mark.sim
 
@@ -79,7 +79,6 @@ def test_seeds_write_and_recover() -> None:
     ids=lambda value: getattr(value, "__name__", ""),
 )
 def test_a_planted_bug_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, seeds: range, found: str
+    find_bug: FindBug, plant: planted.Plant, seeds: range, found: str
 ) -> None:
-    plant(monkeypatch)
-    must_be_found(run_seed, seeds, found)
+    find_bug(plant, run_seed, seeds, found)

@@ -57,6 +57,7 @@ def test_a_block_that_was_never_written_is_dropped() -> None:
     recover_after_failover(only_allocate, b"")
 
 
+@pytest.mark.planted
 def test_trust_in_reports_from_before_the_failover_is_found(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -65,6 +66,7 @@ def test_trust_in_reports_from_before_the_failover_is_found(
         recover_after_failover(flush, DATA)
 
 
+@pytest.mark.planted
 def test_a_namenode_that_requests_no_reports_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(BlockLifecycle, "want_current_reports", lambda self, now_ms: None)
     with pytest.raises(AssertionError, match="the file is still open"):

@@ -122,6 +122,7 @@ def sync_a_torn_replica(self, block, replica, files) -> None:
 
 
 @pytest.mark.parametrize(("bug", "first_seed"), [(sync_no_names, 0), (sync_a_torn_replica, 1)])
+@pytest.mark.planted
 def test_a_planted_bug_loses_a_block(monkeypatch: pytest.MonkeyPatch, bug, first_seed: int) -> None:
     monkeypatch.setattr(OpenReplicas, "sync_finished", bug)
     stories = map(Story, range(first_seed, 10 * SEEDS, 2))

@@ -21,7 +21,7 @@ from hdfsd.ports.lease_store import Record, Stored
 from hdfsd.sim.ports.clock import SimClock
 from hdfsd.sim.ports.loop import SimLoop
 from hdfsd.sim.ports.randomness import SimDice
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 
 pytestmark = pytest.mark.sim
 
@@ -219,7 +219,6 @@ def test_no_promise_is_broken() -> None:
     ids=["early expiry", "outages count", "backups are believed", "swap without comparison"],
 )
 def test_a_planted_bug_is_found(
-    monkeypatch: pytest.MonkeyPatch, owner: type, name: str, bug: object, found: str
+    find_bug: FindBug, owner: type, name: str, bug: object, found: str
 ) -> None:
-    monkeypatch.setattr(owner, name, bug)
-    must_be_found(run_seed, range(60), found)
+    find_bug(lambda patch: patch.setattr(owner, name, bug), run_seed, range(60), found)

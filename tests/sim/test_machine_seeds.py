@@ -17,7 +17,7 @@ from hdfsd.sim.machine_seeds import run_seed
 from hdfsd.sim.ports.coordination import LockService, SimCoordination
 from hdfsd.sim.ports.disk import SimDisk, SimFile
 from tests.sim import planted
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 
 pytestmark = pytest.mark.sim
 
@@ -142,11 +142,8 @@ def write_edits_on_the_loop(patch: pytest.MonkeyPatch) -> None:
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )
-def test_a_planted_bug_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, found: str
-) -> None:
-    plant(monkeypatch)
-    must_be_found(run_seed, (n for n in range(0, 300, 2) if n not in WITH_PACKET_LOSS), found)
+def test_a_planted_bug_is_found(find_bug: FindBug, plant: planted.Plant, found: str) -> None:
+    find_bug(plant, run_seed, (n for n in range(0, 300, 2) if n not in WITH_PACKET_LOSS), found)
 
 
 def ignore_packet_loss(patch: pytest.MonkeyPatch) -> None:
@@ -184,7 +181,6 @@ def hand_over_to_any_standby(patch: pytest.MonkeyPatch) -> None:
     ids=lambda value: getattr(value, "__name__", ""),
 )
 def test_a_planted_bug_of_handovers_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, found: str
+    find_bug: FindBug, plant: planted.Plant, found: str
 ) -> None:
-    plant(monkeypatch)
-    must_be_found(run_seed, WITH_PACKET_LOSS, found)
+    find_bug(plant, run_seed, WITH_PACKET_LOSS, found)

@@ -14,7 +14,7 @@ from hdfsd.quorum.writer import QuorumWriter
 from hdfsd.rpc.client import ClientLimits
 from hdfsd.sim.majority_seeds import run_seed
 from tests.sim import planted
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 
 pytestmark = pytest.mark.sim
 
@@ -76,6 +76,5 @@ def test_fresh_seeds() -> None:
     ],
     ids=lambda plant: plant.__name__,
 )
-def test_a_planted_bug_is_found(monkeypatch: pytest.MonkeyPatch, plant: planted.Plant) -> None:
-    plant(monkeypatch)
-    must_be_found(run_seed, range(5000), "liveness: Q7")
+def test_a_planted_bug_is_found(find_bug: FindBug, plant: planted.Plant) -> None:
+    find_bug(plant, run_seed, range(5000), "liveness: Q7")

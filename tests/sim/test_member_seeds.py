@@ -14,7 +14,7 @@ from hdfsd.quorum.member_change import _Change
 from hdfsd.quorum.member_record import MemberRecord
 from hdfsd.sim.member_seeds import run_seed
 from tests.sim import planted
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 
 pytestmark = pytest.mark.sim
 
@@ -67,8 +67,5 @@ def write_without_storing_the_record(patch: pytest.MonkeyPatch) -> None:
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )
-def test_a_planted_bug_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, found: str
-) -> None:
-    plant(monkeypatch)
-    must_be_found(run_seed, range(60), found)
+def test_a_planted_bug_is_found(find_bug: FindBug, plant: planted.Plant, found: str) -> None:
+    find_bug(plant, run_seed, range(60), found)

@@ -15,7 +15,7 @@ from hdfsd.quorum.channels import JournalChannels
 from hdfsd.sim.journals import Journals
 from hdfsd.sim.name_seeds import NamedJournals, run_seed
 from tests.sim import planted
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 
 pytestmark = pytest.mark.sim
 
@@ -82,8 +82,5 @@ def count_each_address(patch: pytest.MonkeyPatch) -> None:
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )
-def test_a_planted_bug_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, found: str
-) -> None:
-    plant(monkeypatch)
-    must_be_found(run_seed, range(150), found)
+def test_a_planted_bug_is_found(find_bug: FindBug, plant: planted.Plant, found: str) -> None:
+    find_bug(plant, run_seed, range(150), found)

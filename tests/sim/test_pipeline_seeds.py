@@ -10,7 +10,7 @@ from hdfsd.blocks.manager_parts.second_replica import SecondReplica
 from hdfsd.datanode.transfer.witnesses import Witnesses
 from hdfsd.datanode.volumes import open_replicas
 from hdfsd.sim.pipeline_seeds import CUT, KILL, PAUSE, run_seed
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 from tests.sim.planted import Plant
 
 pytestmark = pytest.mark.sim
@@ -58,10 +58,9 @@ def delete_a_replica_before_its_copy(patch: pytest.MonkeyPatch) -> None:
     ],
 )
 def test_a_planted_bug_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: Plant, fault: str, degraded: bool, found: str
+    find_bug: FindBug, plant: Plant, fault: str, degraded: bool, found: str
 ) -> None:
-    plant(monkeypatch)
-    must_be_found(partial(run_seed, only=(fault,), degraded=degraded), range(10), found)
+    find_bug(plant, partial(run_seed, only=(fault,), degraded=degraded), range(10), found)
 
 
 @pytest.mark.parametrize(("fault", "degraded"), [(PAUSE, False), (CUT, False), (KILL, True)])

@@ -14,7 +14,7 @@ import pytest
 from hdfsd.sim.cluster_seeds import draw, run_seed
 from hdfsd.sim.ports.randomness import SimDice
 from tests.sim import planted
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 
 pytestmark = pytest.mark.sim
 
@@ -69,10 +69,9 @@ def has_zones(seed: int) -> bool:
     ids=lambda value: getattr(value, "__name__", ""),
 )
 def test_a_planted_bug_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, seeds: Iterable[int], found: str
+    find_bug: FindBug, plant: planted.Plant, seeds: Iterable[int], found: str
 ) -> None:
-    plant(monkeypatch)
-    must_be_found(partial(run_seed, waits=False), seeds, found)
+    find_bug(plant, partial(run_seed, waits=False), seeds, found)
 
 
 @pytest.mark.parametrize(
@@ -86,7 +85,6 @@ def test_a_planted_bug_is_found(
     ids=lambda value: getattr(value, "__name__", ""),
 )
 def test_a_planted_bug_in_a_wait_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, seeds: Iterable[int], found: str
+    find_bug: FindBug, plant: planted.Plant, seeds: Iterable[int], found: str
 ) -> None:
-    plant(monkeypatch)
-    must_be_found(partial(run_seed, waits=True), seeds, found)
+    find_bug(plant, partial(run_seed, waits=True), seeds, found)

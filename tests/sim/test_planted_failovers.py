@@ -15,7 +15,7 @@ from hdfsd.sim.cluster_faults import FORCED
 from hdfsd.sim.cluster_seeds import FENCING, draw, run_seed
 from hdfsd.sim.ports.randomness import SimDice
 from tests.sim import planted
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 
 pytestmark = pytest.mark.sim
 
@@ -57,7 +57,6 @@ def checks_a_lost_election(seed: int) -> bool:
     ids=lambda value: getattr(value, "__name__", ""),
 )
 def test_a_planted_bug_is_found(
-    monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, seeds: Iterable[int], found: str
+    find_bug: FindBug, plant: planted.Plant, seeds: Iterable[int], found: str
 ) -> None:
-    plant(monkeypatch)
-    must_be_found(partial(run_seed, waits=False), seeds, found)
+    find_bug(plant, partial(run_seed, waits=False), seeds, found)

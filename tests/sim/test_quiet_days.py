@@ -40,6 +40,7 @@ def test_a_quiet_cluster_stays_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
         pytest.param(compare_all_segments_in_each_sync, "manifests:", marks=pytest.mark.soak),
     ],
 )
+@pytest.mark.planted
 def test_a_planted_bug_is_found(
     monkeypatch: pytest.MonkeyPatch, plant: Plant, failure: str
 ) -> None:

@@ -218,6 +218,7 @@ def test_the_log_names_a_file_whose_append_was_undone(monkeypatch: pytest.Monkey
         (lifecycle, "require_same_restore", a_namenode_of_another_restore_stops, "not noticed"),
     ],
 )
+@pytest.mark.planted
 def test_a_planted_bug_is_found(
     monkeypatch: pytest.MonkeyPatch, owner: Any, name: str, script: Any, failure: str
 ) -> None:

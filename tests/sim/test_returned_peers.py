@@ -87,16 +87,19 @@ def test_the_writer_survives_the_reset_of_all_its_connections() -> None:
 
 
 @pytest.mark.parametrize("lost", [REQUESTS, REPLIES])
+@pytest.mark.planted
 def test_planted_bug_a_stuck_connection_is_kept(lost: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(StuckLinkRule, "is_stuck", lambda *_, **__: False)
     assert delay_after_return(14, lost) > RETURN_S
 
 
+@pytest.mark.planted
 def test_planted_bug_an_attempt_to_connect_backs_off(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(link_renewal, "FIRST_PROBE_S", 3600)
     assert delay_after_return(47, BOTH) > RETURN_S
 
 
+@pytest.mark.planted
 def test_planted_bug_the_writer_waits_for_a_silent_journalnode(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -68,6 +68,7 @@ def test_only_needed_replicas_stay() -> None:
 @pytest.mark.parametrize(
     "plant", [leave_duplicates_to_the_directory_scan, forget_deletions_as_a_standby]
 )
+@pytest.mark.planted
 def test_a_planted_bug_is_found(
     plant: Callable[[pytest.MonkeyPatch], None], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -12,7 +12,7 @@ from hdfsd.namenode.ha.current_reads import CurrentReads
 from hdfsd.namenode.services.ha import HaService
 from hdfsd.rpc.terms import Terms
 from hdfsd.sim.role_seeds import run_seed
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 from tests.sim.planted import Plant, go_on_whoever_wrote_meanwhile
 
 pytestmark = pytest.mark.sim
@@ -68,6 +68,5 @@ def test_a_seed_passes(seed: int) -> None:
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )
-def test_a_planted_bug_is_found(monkeypatch: pytest.MonkeyPatch, plant: Plant, found: str) -> None:
-    plant(monkeypatch)
-    must_be_found(run_seed, range(60), found)
+def test_a_planted_bug_is_found(find_bug: FindBug, plant: Plant, found: str) -> None:
+    find_bug(plant, run_seed, range(60), found)

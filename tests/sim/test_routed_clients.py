@@ -16,7 +16,7 @@ from hdfsd.sim import cluster_seeds
 from hdfsd.sim.cluster import USER
 from hdfsd.sim.cluster_seeds import draw, run_seed
 from hdfsd.wire.services import CLIENT_PROTOCOL, Method, RetryClass
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 from tests.support.routed_frames import routed
 
 pytestmark = pytest.mark.sim
@@ -48,10 +48,13 @@ def test_no_call_runs_twice(seeds: range) -> None:
         assert not result.failure, f"seed {seed}: {result.failure}"
 
 
-def test_a_namenode_that_keeps_the_routers_ids_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(
+def keep_the_routers_ids(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(
         RoutedCalls,
         "origin_of",
         lambda self, router, request: Origin(router, request.client_id, request.call_id),
     )
-    must_be_found(partial(run_seed, waits=False), range(300), "P4 at")
+
+
+def test_a_namenode_that_keeps_the_routers_ids_is_found(find_bug: FindBug) -> None:
+    find_bug(keep_the_routers_ids, partial(run_seed, waits=False), range(300), "P4 at")

@@ -48,6 +48,7 @@ def test_a_stream_goes_on_with_two_replicas_and_pauses_once(position: int, how: 
     play(work)
 
 
+@pytest.mark.planted
 def test_a_client_that_forgets_lost_datanodes_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(DataNodes, "excluded", [])
     monkeypatch.setattr(DataNodes, "is_doubtful", lambda *_: False)
@@ -120,6 +121,7 @@ def test_a_client_that_is_cut_off_blames_no_datanode() -> None:
     play(lose_the_own_network)
 
 
+@pytest.mark.planted
 def test_a_judgement_without_a_witness_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     are_alive = LostDataNodes._are_alive
     monkeypatch.setattr(

@@ -87,6 +87,7 @@ def take_silence_for_a_cut(patch: pytest.MonkeyPatch) -> None:
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )
+@pytest.mark.planted
 def test_a_planted_bug_is_found(
     monkeypatch: pytest.MonkeyPatch, plant: planted.Plant, episodes: Sequence[Episode], found: str
 ) -> None:

@@ -29,7 +29,7 @@ from hdfsd.sim.ports.world import Process, SimWorld
 from hdfsd.sim.seed_result import Scenario, SeedResult, run_scenario
 from hdfsd.wire.messages import acl
 from hdfsd.wire.messages import client_namenode as pb
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 from tests.sim.planted import Plant
 
 pytestmark = pytest.mark.sim
@@ -201,6 +201,5 @@ def test_pools_stay_apart(seed: int) -> None:
 @pytest.mark.parametrize(
     ("plant", "found"), [(delete_in_every_pool, "is lost"), (read_from_the_first_pool, "P11 at")]
 )
-def test_a_planted_bug_is_found(monkeypatch: pytest.MonkeyPatch, plant: Plant, found: str) -> None:
-    plant(monkeypatch)
-    must_be_found(run_seed, range(3), found)
+def test_a_planted_bug_is_found(find_bug: FindBug, plant: Plant, found: str) -> None:
+    find_bug(plant, run_seed, range(3), found)

@@ -97,6 +97,7 @@ def test_a_frozen_namenode_declares_nobody_dead() -> None:
     play("urgent", {}, freeze_the_standby)
 
 
+@pytest.mark.planted
 def test_a_round_that_runs_its_jobs_in_turn_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     jobs = BlockManager.jobs
 
@@ -108,6 +109,7 @@ def test_a_round_that_runs_its_jobs_in_turn_is_found(monkeypatch: pytest.MonkeyP
         play("urgent", ROUNDS, lose_a_replica)
 
 
+@pytest.mark.planted
 def test_a_scheduler_without_priorities_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     add = Scheduler.add
     monkeypatch.setattr(Scheduler, "add", lambda self, w, _, s: add(self, w, Priority.REPAIR, s))
@@ -115,12 +117,14 @@ def test_a_scheduler_without_priorities_is_found(monkeypatch: pytest.MonkeyPatch
         play("urgent", ROUNDS, lose_a_replica)
 
 
+@pytest.mark.planted
 def test_starved_housekeeping_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(priorities, "SHARES", (1e9, 1e6, 1e3, 1))
     with pytest.raises(AssertionError, match="housekeeping starves"):
         play("urgent", {}, tidy_beside_urgent_work)
 
 
+@pytest.mark.planted
 def test_a_stall_that_counts_as_silence_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Delays, "between", lambda self, since_ms, now_ms: 0)
     with pytest.raises(AssertionError, match="healthy DataNodes are dead"):

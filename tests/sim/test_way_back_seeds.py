@@ -11,7 +11,7 @@ from hdfsd.namespace import histories
 from hdfsd.quorum import eras, takeover
 from hdfsd.sim.way_back_seeds import run_seed
 from hdfsd.web.namenode.image_transfer import ImageTransfer
-from tests.sim.bug_search import must_be_found
+from tests.sim.bug_search import FindBug
 from tests.sim.planted import Plant
 
 pytestmark = pytest.mark.sim
@@ -57,16 +57,13 @@ def test_a_seed_passes(seed: int) -> None:
     [follow_any_history, compare_only_at_the_starts_of_segments, name_a_history_only_once],
     ids=lambda plant: plant.__name__,
 )
-def test_a_planted_bug_is_found(monkeypatch: pytest.MonkeyPatch, plant: Plant) -> None:
-    plant(monkeypatch)
-    must_be_found(run_seed, range(200), r"P24 at .* (mixes two histories|is active, but)")
+def test_a_planted_bug_is_found(find_bug: FindBug, plant: Plant) -> None:
+    find_bug(plant, run_seed, range(200), r"P24 at .* (mixes two histories|is active, but)")
 
 
-def test_a_journalnode_that_missed_a_restore_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    write_on_a_partly_restored_journal(monkeypatch)
-    must_be_found(run_seed, range(6100, 6600), WRONG_HISTORY)
+def test_a_journalnode_that_missed_a_restore_is_found(find_bug: FindBug) -> None:
+    find_bug(write_on_a_partly_restored_journal, run_seed, range(6100, 6600), WRONG_HISTORY)
 
 
-def test_an_old_copy_of_a_journal_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    trust_every_era(monkeypatch)
-    must_be_found(run_seed, range(20026, 20300), WRONG_HISTORY)
+def test_an_old_copy_of_a_journal_is_found(find_bug: FindBug) -> None:
+    find_bug(trust_every_era, run_seed, range(20026, 20300), WRONG_HISTORY)

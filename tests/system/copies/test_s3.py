@@ -307,6 +307,7 @@ BUGS: dict[str, tuple[Model, object, dict[str, Any], str]] = {
 
 @pytest.mark.soak
 @pytest.mark.parametrize("bug", BUGS)
+@pytest.mark.planted
 def test_the_model_finds_a_planted_bug(
     world: World, monkeypatch: pytest.MonkeyPatch, bug: str
 ) -> None:

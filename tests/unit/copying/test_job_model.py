@@ -104,6 +104,7 @@ class Found(BaseException):
         (filters_see_only_the_snapshot, "diffs", "the trees differ"),
     ],
 )
+@pytest.mark.planted
 def test_the_model_finds_a_planted_bug(
     monkeypatch: Patch, plant: Callable[[Patch], None], kind: str, complaint: str
 ) -> None:

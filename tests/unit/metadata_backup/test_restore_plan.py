@@ -177,6 +177,7 @@ def test_no_id_is_used_again_and_no_file_has_other_bytes(steps):
         (StampGap, "extends", lambda *_: False, "is lost"),
     ],
 )
+@pytest.mark.planted
 def test_the_model_finds_a_planted_bug(monkeypatch, owner, name, mistake, failure):
     monkeypatch.setattr(owner, name, mistake)
     search = settings(

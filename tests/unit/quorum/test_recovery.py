@@ -388,6 +388,7 @@ def longest(answers: Sequence[PrepareAnswer]) -> RecoveryDecision:
         pytest.param(Model(finalize_rule=lambda copy, epoch: True), id="finalize-by-length"),
     ],
 )
+@pytest.mark.planted
 def test_the_model_finds_planted_bugs(model: Model) -> None:
     """Hadoop's JournalNodes have the last two bugs; they only cause harm with three writers."""
     with pytest.raises(Violation):

@@ -781,6 +781,7 @@ def forgetful(disk: Disk) -> Disk:
         pytest.param(Model(epochs=3, txns=2, crashes=2, reload=forgetful), id="forgets-accepted"),
     ],
 )
+@pytest.mark.planted
 def test_planted_bugs_are_found(model: Model) -> None:
     with pytest.raises(Violation):
         model.explore()
@@ -814,6 +815,7 @@ def _marks_the_writer_first(self: Acceptor, request: Any, effects: Any) -> Any:
         ("start_log_segment", _marks_the_writer_first, Model(epochs=2, txns=1, crashes=1)),
     ],
 )
+@pytest.mark.planted
 def test_planted_bugs_of_an_acceptor_are_found(
     monkeypatch: pytest.MonkeyPatch, method: str, broken: Any, model: Model
 ) -> None:

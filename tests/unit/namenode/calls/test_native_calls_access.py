@@ -107,6 +107,7 @@ def joins_the_rights_of_groups(who, permission, entries) -> int:
 
 
 @pytest.mark.parametrize("bug", [ignores_the_acl, ignores_the_mask, joins_the_rights_of_groups])
+@pytest.mark.planted
 def test_a_planted_bug_that_grants_too_much_is_found(bug, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Principal, "granted", bug)
     wrong, right = (asyncio.run(play(extension=each))[1] for each in (True, False))
