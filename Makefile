@@ -11,24 +11,27 @@ BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 MOUNT := $(VENV)/.mount
 # With REPORTS, each target writes a JUnit report into that directory.
-# With BASETEMP, pytest empties that directory and puts its temporary files there.
-PYTEST = $(BIN)/python -m pytest $(if $(REPORTS),--junitxml=$(REPORTS)/$@$(PART).xml) \
-  $(if $(BASETEMP),--basetemp=$(BASETEMP))
+# With BASETEMP, each target keeps its temporary files in a folder of that directory.
+# With PROCESSES, pytest gets that number of workers; with 0 it runs the tests itself.
+JOB = $(subst /,-,$@)$(PART)
+PYTEST = $(BIN)/python -m pytest \
+  $(if $(REPORTS),-p tests.support.cpu_times --junitxml=$(REPORTS)/$(JOB).xml) \
+  $(if $(BASETEMP),--basetemp=$(BASETEMP)/$(shell echo $(JOB) | cksum | cut -c 1-6))
 TEST_FOLDERS := bench/tests tests
 # The files that use a marker. Every worker would otherwise collect all tests, only to drop most.
 marked = $(sort $(shell grep -rlE --include='test_*.py' 'mark\.$(1)\b' $(TEST_FOLDERS)))
 # All tests of a file run in one worker, and files start in the order of tests/conftest.py.
 SPREAD := --dist loadfile --no-loadscope-reorder
 # Tests of clusters mostly wait, so there are more of them at a time than processors.
-WORKERS ?= $(shell expr 2 \* $$(nproc))
-INTEROP_WORKERS ?= $(shell expr 1 + $$(nproc))
+WORKERS ?= $(or $(PROCESSES),$(shell expr 2 \* $$(nproc)))
+INTEROP_WORKERS ?= $(or $(PROCESSES),$(shell expr 1 + $$(nproc)))
 # `make test` runs these tests, except the files that use the marker `slow`, and `make test-rest`
 # runs all others. The quick ones need only what `scripts/make-venv --quick` installs.
 QUICK := $(addprefix tests/,system/failover/test_failover.py golden scenarios fuzz \
   $(addprefix unit/,balancing base blocks client config editlog failover journal migration \
   namespace quorum rpc standby storage transfer wire))
 QUICK_FILES = $(filter-out $(call marked,slow),$(shell find $(QUICK) -name 'test_*.py' | sort))
-ORDINARY := -m "not (interop or apps or chaos or sim or soak)"
+ORDINARY := -m "not (interop or apps or chaos or sim or soak or planted)"
 FIRST_SEED ?= 0
 SEEDS ?= 10000
 CI_SEEDS ?= 1500
@@ -72,7 +75,7 @@ export HDFSD_PORCUPINE ?= $(abspath $(PORCUPINE))
 export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
 .PHONY: help setup lint lint-rust check test test-rest test-all test-packages \
-  test-sim test-python test-python-cluster test-conda \
+  test-sim test-planted test-python test-python-cluster test-conda \
   test-soak test-soak-parts soak sim sim-part sim-blocks sim-pipelines sim-journal sim-quiet sim-members sim-machines sim-pairs sim-remember fuzz chaos histories interop interop-setup apps \
   campaigns campaign-coverage \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs site \
@@ -90,11 +93,12 @@ help:
 	@echo
 	@echo "Further tests:"
 	@echo "make test-rest    the part of test-all that make test leaves out"
-	@echo "make test-sim tests of the simulator: chosen seeds, and planted bugs that it must find"
+	@echo "make test-sim tests of the simulator: chosen seeds, and those that find the planted bugs"
+	@echo "make test-planted plants each bug, which the simulator or a model must find"
 	@echo "make soak     the long campaigns, with fresh seeds, for MINUTES=$(MINUTES) (SOAK_SEED= repeats a run)"
 	@echo "make test-soak    the tests that are too long for the gate; PART=N runs one part of them"
 	@echo "make test-soak-parts  prints the numbers of these parts"
-	@echo "make sim-remember records the seeds that find the planted bugs, which keeps test-sim short"
+	@echo "make sim-remember records the seeds that find the planted bugs, for test-sim"
 	@echo "make sim      SEEDS=$(SEEDS) seeds of a simulated cluster with all causes of failovers"
 	@echo "make sim-part     CI_SEEDS=$(CI_SEEDS) of these seeds"
 	@echo "make sim-blocks   BLOCK_SEEDS=$(BLOCK_SEEDS) seeds with DataNodes, writers and readers"
@@ -171,7 +175,7 @@ lint-rust:
 	done
 
 check: lint
-	$(PYTEST) -q -n auto -m "not slow and not sim and not soak and not interop" tests/style tests/unit
+	$(PYTEST) -q -n auto -m "not slow and not sim and not soak and not planted and not interop" tests/style tests/unit
 
 # Debian has no API server. Without micromamba, the tests that need one are skipped.
 $(KUBERNETES)/bin/kube-apiserver:
@@ -226,7 +230,11 @@ test-all: test-packages test test-rest
 
 # They need processor time only, and .ci/run gives them little of it, so their time-out is long.
 test-sim: $(READY)
-	$(PYTEST) -n auto --timeout 3000 -m "sim and not soak" $(call marked,sim)
+	@$(PYTEST) -n auto --timeout 3000 -m "sim and not (soak or planted)" $(call marked,sim)
+
+test-planted: test-packages $(READY)
+	@$(PYTEST) -n $(or $(PROCESSES),auto) --timeout 3000 -m planted \
+	  $(sort $(call marked,planted) $(call marked,sim))
 
 sim-remember: $(READY)
 	HDFSD_REMEMBER_SEEDS=1 $(PYTEST) -n auto --timeout 3000 -m "sim and not soak" $(call marked,sim)
@@ -326,7 +334,7 @@ compiled test-compiled:
 
 # These two targets test without the native extension: a real cluster, then the packages that use it.
 test-python-cluster: $(READY)
-	HDFSD_NATIVE=0 $(PYTEST) -q -n 2 $(SPREAD) -m "not slow and not soak" \
+	HDFSD_NATIVE=0 $(PYTEST) -q -n $(or $(PROCESSES),2) $(SPREAD) -m "not slow and not soak" \
 	  tests/system/failover/test_failover.py tests/system/clients/test_hdfs_native.py
 
 test-python: test-python-cluster
@@ -510,6 +518,8 @@ lock: $(READY)
 	$(BIN)/python -m pip install -q --disable-pip-version-check uv
 	$(BIN)/uv pip compile pyproject.toml --group dev --generate-hashes --no-emit-index-url \
 	  --universal --python-version 3.11 --custom-compile-command "make lock" -q -o requirements.lock
+
+include $(dir $(firstword $(MAKEFILE_LIST)))tests/gate.mk
 
 clean:
 	rm -rf $(VENV) $(BENCH_VENV) $(HADOOP) .mypy_cache .pytest_cache .ruff_cache .hypothesis native/target
