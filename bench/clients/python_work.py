@@ -18,12 +18,15 @@ import pyarrow
 import pyarrow.dataset
 import pyarrow.fs
 import pyarrow.parquet
+from fsspec.parquet import open_parquet_file
 
 MIB = 1 << 20
 LARGE_MIB, FILES, SMALL_ROWS = 64, 200, 500
 COLUMNS, GROUPS, GROUP_ROWS = 20, 8, 32_768
 PARTS = [f"/set/{number}.parquet" for number in range(FILES)]
 PIECE = os.urandom(MIB)
+CHOSEN_COLUMNS = ["c2", "c9", "c15"]
+NEW_FILES = {f"/piped/{number}": PIECE[:4096] for number in range(16)}
 
 
 def random_table(columns: int, rows: int) -> Any:
@@ -59,8 +62,9 @@ class Work:
                 file.write(PIECE)
 
     def columns(self) -> None:
-        names = ["c2", "c9", "c15"]
-        table = pyarrow.parquet.read_table("/wide.parquet", columns=names, filesystem=self.fs)
+        table = pyarrow.parquet.read_table(
+            "/wide.parquet", columns=CHOSEN_COLUMNS, filesystem=self.fs
+        )
         assert table.num_rows == GROUPS * GROUP_ROWS
 
     def data_set(self) -> None:
@@ -70,11 +74,33 @@ class Work:
     def cat(self) -> None:
         assert len(self.fs.cat(PARTS)) == FILES
 
+    def pipe(self) -> None:
+        self.fs.pipe(NEW_FILES)
+
     def info(self) -> None:
         assert self.fs.info("/large")["size"] == LARGE_MIB * MIB
 
     def ls(self) -> None:
         assert len(self.fs.ls("/set", detail=True)) == FILES
+
+
+class HdfsdWork(Work):
+    """The work of hdfsd's client, with the other ways that docs/users/fsspec.md offers."""
+
+    def columns_at_once(self) -> None:
+        with open_parquet_file(
+            "/wide.parquet", fs=self.fs, columns=CHOSEN_COLUMNS, engine="pyarrow"
+        ) as file:
+            table = pyarrow.parquet.read_table(file, columns=CHOSEN_COLUMNS)
+        assert table.num_rows == GROUPS * GROUP_ROWS
+
+    def data_set_with_handler(self) -> None:
+        from hdfsd.fsspec.arrow import arrow_filesystem
+
+        Work(arrow_filesystem(self.fs)).data_set()
+
+    def pipe_overlapped(self) -> None:
+        self.fs.pipe(NEW_FILES, batch_size=8)
 
 
 class ArrowWork(Work):
@@ -87,6 +113,11 @@ class ArrowWork(Work):
         for path in PARTS:
             with self.fs.open_input_stream(path) as file:
                 assert file.read(1 << 16)
+
+    def pipe(self) -> None:
+        for path, content in NEW_FILES.items():
+            with self.fs.open_output_stream(path) as file:
+                file.write(content)
 
     def info(self) -> None:
         assert self.fs.get_file_info("/large").size == LARGE_MIB * MIB
@@ -107,7 +138,7 @@ def connected(client: str, host: str, port: int) -> Work:
         return Work(HdfsFileSystem(host, port, **settings))
     from hdfsd.fsspec import HdfsdFileSystem
 
-    return Work(HdfsdFileSystem(host, port, settings=settings))
+    return HdfsdWork(HdfsdFileSystem(host, port, settings=settings))
 
 
 def main() -> None:

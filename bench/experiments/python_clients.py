@@ -11,6 +11,7 @@ import subprocess
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, closing
+from functools import partial
 from importlib.metadata import version
 from statistics import geometric_mean, median
 from typing import Any
@@ -33,10 +34,19 @@ ROWS = {
     "columns": ("3 of 20 columns of a Parquet file, reads/s", 1),
     "data_set": ("a data set of 200 small files, files/s", 200),
     "cat": ("`cat` of the same files, files/s", 200),
+    "pipe": ("`pipe` of 16 files of 4 KiB, files/s", 16),
     "info": ("`info`, calls/s", 1),
     "ls": ("`ls` of 200 files, calls/s", 1),
 }
 """The title for each method of bench.clients.python_work, and its units in one repetition."""
+OTHER_WAYS = {
+    "columns": ("the same with `fsspec.parquet`", "columns_at_once"),
+    "data_set": ("the same with `arrow_filesystem`", "data_set_with_handler"),
+    "pipe": ("the same with `batch_size=8`", "pipe_overlapped"),
+}
+"""The title and the method of hdfsd's other way to do a row's work. That way takes turns like a
+further client. The mean and the targets leave it out, because programs must choose it."""
+OTHER_WAY = "hdfsd's other way"
 MEAN_MIN, ROW_MIN = 1.2, 0.8
 JVM_WARMUP_TURNS = 16
 Rates = Mapping[str, Sequence[float]]
@@ -93,29 +103,33 @@ def measure(
     rounds: int,
     turn_s: float,
 ) -> Rates:
-    names = list(clients)
+    sides = {name: partial(turn, client, delay_ms, work) for name, client in clients.items()}
+    if work in OTHER_WAYS:
+        sides[OTHER_WAY] = partial(turn, clients[OURS], delay_ms, OTHER_WAYS[work][1])
+    names, ours = list(sides), sides.keys() - PEERS
     for name in names:
         turns = JVM_WARMUP_TURNS if name == "libhdfs" and not delay_ms else 0
-        turn(clients[name], delay_ms, work, turns * turn_s)
+        sides[name](turns * turn_s)
     rates: dict[str, list[float]] = {name: [] for name in names}
     for done in range(ROUNDS_FACTOR * rounds):
-        if done >= rounds and not ratio(rates).is_too_wide:
+        if done >= rounds and not any(ratio(rates, way).is_too_wide for way in ours):
             break
         for name in names:
-            rates[name].append(ROWS[work][1] * turn(clients[name], delay_ms, work, turn_s))
+            rates[name].append(ROWS[work][1] * sides[name](turn_s))
         names.append(names.pop(0))
     return rates
 
 
-def ratio(rates: Rates) -> Ratio:
+def ratio(rates: Rates, way: str = OURS) -> Ratio:
     """Returns hdfsd's ratio in each round, against the peer with the higher median."""
     faster = max((rates[name] for name in PEERS), key=median)
-    return Ratio({at: ours / faster[at] for at, ours in enumerate(rates[OURS])})
+    return Ratio({at: ours / faster[at] for at, ours in enumerate(rates[way])})
 
 
-def cells(delay_ms: int, work: str, rates: Rates) -> list[str]:
-    medians = [number(median(rates[name])) for name in (*PEERS, OURS)]
-    return [ROWS[work][0], f"{delay_ms} ms", *medians, str(ratio(rates))]
+def cells(delay_ms: int, work: str, rates: Rates, way: str = OURS) -> list[str]:
+    title = ROWS[work][0] if way == OURS else OTHER_WAYS[work][0]
+    medians = [number(median(rates[name])) for name in (*PEERS, way)]
+    return [title, f"{delay_ms} ms", *medians, str(ratio(rates, way))]
 
 
 def main() -> None:
@@ -131,14 +145,15 @@ def main() -> None:
         for delay_ms in HOSTS:
             for work in options.rows:
                 rates = measure(clients, delay_ms, work, options.rounds, options.seconds)
-                lines.append(cells(delay_ms, work, rates))
                 found.append(ratio(rates).median)
-                print(*lines[-1], sep="  ", flush=True)
+                for way in (name for name in rates if name not in PEERS):
+                    lines.append(cells(delay_ms, work, rates, way))
+                    print(*lines[-1], sep="  ", flush=True)
     mean = geometric_mean(found)
     table = markdown(["work", "delay", *PEERS, OURS, "ratio to the faster peer"], lines)
     summary = (
-        f"The geometric mean of the ratios is {mean:.2f}, with hdfs-native"
-        f" {version('hdfs-native')} and pyarrow {version('pyarrow')}."
+        f"The geometric mean of the {len(found)} ratios of the plain way is {mean:.2f}, with"
+        f" hdfs-native {version('hdfs-native')} and pyarrow {version('pyarrow')}."
     )
     is_full = options == parser.parse_args([])
     pages.publish(pages.BENCHMARKS, PART, pages.paragraphs([table, summary]), is_full=is_full)

@@ -195,11 +195,15 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
         pages.update(Path(shutil.copy(page, tmp_path)), dict.fromkeys(names, "table"))
 
 
-def test_all_published_tables_come_from_one_commit_and_one_processor() -> None:
+def test_all_tables_come_from_one_processor_and_those_of_the_daemons_from_one_commit() -> None:
+    """The clients for Python all use one cluster, so their table can be measured again alone."""
     text = " ".join((pages.BENCHMARKS.read_text() + pages.SCALE.read_text()).split())
-    found = re.findall(r"Measured on \S+ on (.*?\))(?::| with).*?\b([0-9a-f]{7})", text)
+    facts = re.compile(r"Measured on \S+ on (.*?\))(?::| with).*?\b([0-9a-f]{7})")
+    found = facts.findall(text)
     assert len(found) == text.count("Measured on")
-    assert len(set(found)) == 1
+    assert len({processor for processor, _ in found}) == 1
+    before, _, after = re.split(f"<!-- (?:begin|end) {python_clients.PART} -->", text)
+    assert len(set(facts.findall(before + after))) == 1
 
 
 def test_a_development_environment_may_not_write_the_pages(monkeypatch: pytest.MonkeyPatch) -> None:

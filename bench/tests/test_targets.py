@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from typing import Any
+from unittest.mock import patch
+
 from defusedxml import ElementTree
 
 from bench.experiments import python_clients
@@ -74,6 +77,16 @@ def test_reads_in_python_must_take_half_the_time_of_the_reference() -> None:
 def test_python_clients_are_compared_with_the_faster_peer_round_by_round() -> None:
     rates = {"hdfsd": [30, 20, 80], "hdfs-native": [50, 1, 1], "libhdfs": [10, 20, 40]}
     assert python_clients.cells(2, "ls", rates)[-1] == "2.00× (1.00–3.00)"
+
+
+def test_another_way_of_hdfsd_is_compared_with_the_plain_way_of_the_peers() -> None:
+    speeds = {"hdfsd pipe": 1, "hdfsd pipe_overlapped": 6, "hdfs-native pipe": 1, "libhdfs pipe": 2}
+    clients: dict[str, Any] = {name: name for name in ("hdfsd", *python_clients.PEERS)}
+    with patch.object(python_clients, "turn", lambda name, _, work, __: speeds[f"{name} {work}"]):
+        rates = python_clients.measure(clients, 2, "pipe", 1, 0)
+    assert python_clients.cells(2, "pipe", rates)[2:] == ["16.0", "32.0", "16.0", "0.50×"]
+    other = python_clients.cells(2, "pipe", rates, python_clients.OTHER_WAY)
+    assert other == ["the same with `batch_size=8`", "2 ms", "16.0", "32.0", "96.0", "3.00×"]
 
 
 def test_the_sweep_names_its_worst_row_and_has_no_mean_after_a_failure() -> None:
