@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import os
 from collections.abc import Iterator, Sequence
 from functools import partial
 from pathlib import Path
@@ -141,7 +142,10 @@ def _directories(conf: Configuration, roles: Sequence[str]) -> Iterator[str]:
         yield from (journals.edits_dir, *journals.edits_dirs.values())
     if NAMENODE in roles:
         names = NameNodeSettings.of_namenode(conf, *local_namenode(conf, is_local_host))
-        yield from (*names.name_dirs, *names.edits_dirs)
+        own = (*names.name_dirs, *names.edits_dirs)
+        # An absent directory may have the newest edits, and a start would fill an empty one.
+        has_edits = names.journal is None and any(os.path.exists(f"{d}/current") for d in own)
+        yield from filter(os.path.exists, own) if has_edits else own
     if ZKFC in roles:
         failover = FailoverSettings.from_configuration(conf, is_local_host)
         if failover.used_lock_dir is not None:

@@ -52,9 +52,14 @@ from hdfsd.namenode.services.users import GroupsService, UserMappingsService
 from hdfsd.namenode.state.background_work import repeat
 from hdfsd.namenode.state.startup_progress import StartupProgress
 from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namenode.storage.divergence import Start
 from hdfsd.namenode.storage.image_check import checker
 from hdfsd.namenode.storage.leftovers import remove_leftovers
-from hdfsd.namenode.storage.mixed_histories import require_one_history
+from hdfsd.namenode.storage.mixed_histories import (
+    record_start,
+    require_one_history,
+    require_same_edits,
+)
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.needed_directories import Needs
 from hdfsd.namenode.storage.peer_copies import PeerCopies
@@ -65,6 +70,7 @@ from hdfsd.namenode.upgrade.pending import PendingUpgrade
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
 from hdfsd.namenode.upgrade.rolling import check_rolling_start
 from hdfsd.namenode.upgrade.shared_edits import open_shared_upgrade
+from hdfsd.namespace.histories import TOKEN_BYTES
 from hdfsd.ports.audit_output import AuditOutput
 from hdfsd.ports.forked_writer import SnapshotWriter
 from hdfsd.ports.groups import Groups
@@ -204,6 +210,8 @@ class NameNodeServer:
         check_rolling_start(info, RollbackImages(storage, ports.disk))
         if self._startup is not None:
             await self._serve_pages(self._startup.handle)
+        if not has_journal:
+            await require_same_edits(ports.disk, storage)
         state = await self._load_any_image(info)
         self.state = state
         state.blocks.decommission.set_lists(self._files.read_host_lists())
@@ -216,6 +224,10 @@ class NameNodeServer:
         if settings.journal is None:
             seen_txid = storage.read_seen_txid()
             await replay_local(state, local, seen_txid=seen_txid, now_ms=ports.clock.now_ms())
+            start = Start(state.applied_txid + 1, ports.dice.token(TOKEN_BYTES).hex())
+            await record_start(ports.disk, storage, start)
+            # A shorter copy of the last segment shows only now that the replay has finalized it.
+            outdated = outdated_directories(ports.disk, storage)
         elif outdated:
             await local.recover_unclosed()  # Only finalized segments are copied.
         monitors = Monitors(

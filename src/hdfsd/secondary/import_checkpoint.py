@@ -33,6 +33,8 @@ async def import_checkpoint(names: NameStorage, checkpoints: CheckpointStorage, 
     there is no checkpoint, or if another process uses one of the directories.
     """
     try:
+        if names.has_data():
+            names.require_present()
         names.lock()
         checkpoints.lock()
         source = _Source(checkpoints, disk)

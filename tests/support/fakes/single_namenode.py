@@ -76,8 +76,8 @@ class SingleNameNode:
             raise process.outcome
 
     async def _format(self, process: Process) -> None:
-        directories = self.settings.name_dirs
-        storage = NameStorage(disk=process.disk, image_dirs=directories, edits_dirs=directories)
+        names, edits = self.settings.name_dirs, self.settings.edits_dirs
+        storage = NameStorage(disk=process.disk, image_dirs=names, edits_dirs=edits)
         await storage.format(INFO, "a date")
         namespace = new_namespace(self.settings, "hdfs", process.clock.wall_ms())
         data = b"".join(save(namespace, ImageHeader(INFO.storage.namespace_id, TxId(0))))
@@ -140,7 +140,7 @@ class SingleNameNode:
             await client.call("mkdirs", request, deadline_ms=5_000)
             await client.close()
 
-        for _ in range(50):
+        for _ in range(500):
             process = self.client.start("client", call)
             await process.ended
             if process.outcome is None:

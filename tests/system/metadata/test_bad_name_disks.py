@@ -18,6 +18,12 @@ from tests.support.waiting import wait_for
 pytestmark = pytest.mark.system
 
 
+def refusal_of(site: SingleSite, *words: str) -> str:
+    ended = site.hdfsd("namenode", *words, stdin=b"Y\n")
+    assert ended.returncode
+    return ended.stderr.decode()
+
+
 def damage(directory: Path, pattern: str, text: bytes) -> Path:
     """Flips a bit in the file that contains this text."""
     (path,) = (p for p in (directory / "current").glob(pattern) if text in p.read_bytes())
@@ -87,7 +93,7 @@ def test_an_empty_directory_is_filled_at_the_start(tmp_path: Path, emptied: str)
         site.create()
         site.must("dfs", "-mkdir", "/kept")
         site.processes["namenode"].kill()
-        shutil.rmtree(both.pop(emptied))
+        shutil.rmtree(both.pop(emptied) / "current")
         assert "-format" not in site.run("namenode", "-metadataVersion").stderr
         site.start("namenode")
         site.processes["namenode"].wait_for_output("is used again")
@@ -95,9 +101,36 @@ def test_an_empty_directory_is_filled_at_the_start(tmp_path: Path, emptied: str)
         current = tmp_path / emptied / "current"
         wait_for("the segments", lambda: len(list(current.glob("edits_0*"))) == 2)
         site.processes["namenode"].kill()
-        shutil.rmtree(*both.values())
+        shutil.rmtree(both.popitem()[1] / "current")
         site.start("namenode")
         site.must("dfs", "-ls", "/kept/later")
+
+
+@pytest.mark.soak
+def test_no_command_creates_an_absent_directory_or_mixes_two(tmp_path: Path) -> None:
+    first, second, away = (tmp_path / name for name in ("first", "second", "away"))
+    journal = f"-Ddfs.namenode.shared.edits.dir=file://{tmp_path}/shared"
+    loading = [(), ("-upgrade",), ("-recover", "-force"), (journal, "-initializeSharedEdits")]
+    others = [("-rollback",), ("-rollingUpgrade", "rollback"), ("-importCheckpoint",)]
+    with SingleSite(tmp_path, {"dfs.namenode.name.dir": f"{first},{second}"}) as site:
+        site.create()
+        shutil.copytree(first, away)
+        site.must("dfs", "-mkdir", "/only-in-second")
+        site.processes["namenode"].kill()
+        shutil.rmtree(first)
+        away.rename(first)
+        second.rename(away)
+        for words in (*loading, *others):
+            said = refusal_of(site, *words)
+            assert f"{second} can't be used: it does not exist" in said
+        second.mkdir()
+        site.start("namenode")
+        site.must("dfs", "-mkdir", "/only-in-first")
+        site.processes["namenode"].kill()
+        shutil.rmtree(second)
+        away.rename(second)
+        for words in loading:
+            assert "went on separately" in refusal_of(site, *words)
 
 
 def test_a_directory_that_takes_no_image_is_left(tmp_path: Path) -> None:

@@ -24,7 +24,7 @@ from tests.support.fakes.single_namenode import SingleNameNode, images
 pytestmark = pytest.mark.slow
 
 FINISHED = re.compile(
-    r"VERSION|seen_txid|fsimage_\d+(\.md5)?|edits_\d+-\d+|edits_inprogress_\d+(\.empty|\.corrupt)?"
+    r"VERSION|seen_txid|hdfsd-starts|fsimage_\d+(\.md5)?|edits_\d+-\d+|edits_inprogress_\d+(\.empty|\.corrupt)?"
 )
 NN, SNN = "nn", "snn"
 PURGED_S = 5

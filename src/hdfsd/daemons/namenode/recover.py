@@ -27,6 +27,7 @@ from hdfsd.namenode.background.loader import load_with_settings
 from hdfsd.namenode.edits.edit_recovery import Choice, Edit, Question, not_applied, read_segment
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namenode.storage.mixed_histories import require_same_edits
 from hdfsd.namespace.apply import apply
 from hdfsd.namespace.histories import TOKEN_BYTES, Fork, op_to_originate
 from hdfsd.namespace.ways_back import WayBack
@@ -92,9 +93,11 @@ async def recover(
         print("Recovery aborted at user request.\n", file=sys.stderr)
         return 0
     storage = name_storage(settings, ports)
-    storage.lock()
+    storage.lock_existing()
     try:
         info = storage.read_info()
+        if settings.journal is None:
+            await require_same_edits(ports.disk, storage)
         for directory in storage.all_dirs:
             print(f"{directory}: copied to {back_up(directory)}", file=sys.stderr)
         state = load_with_settings(settings, ports, user, storage, info)

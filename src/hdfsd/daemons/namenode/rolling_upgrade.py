@@ -37,7 +37,7 @@ async def undo_rolling_upgrade(
     storage = name_storage(settings, ports)
     rollback = RollingRollback(settings, ports, storage, ForkingSnapshotWriter(), user)
     if asked or rollback.was_interrupted:
-        storage.lock()
+        storage.lock_existing()
         try:
             await rollback.run(is_asked=asked)
         finally:

@@ -51,7 +51,7 @@ from hdfsd.image.history import history_in
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.edits.same_history import newest_history
 from hdfsd.namenode.edits.shared_journal import open_journal, write_empty_segment
-from hdfsd.namenode.storage.mixed_histories import history_after
+from hdfsd.namenode.storage.mixed_histories import history_after, require_same_edits
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.reached_txid import reached_txid, require_reached
 from hdfsd.namenode.storage.way_back_marks import is_way_back_marked, mark_way_back
@@ -79,7 +79,7 @@ async def initialize_shared_edits(
         members = recorded_location(settings, ports.disk, MEMBERS) or source
         source = members if have_same_name(source, members) else source
     storage = name_storage(settings, ports)
-    storage.lock()
+    storage.lock_existing()
     try:
         move = _Move(settings, options, ports, user, storage)
         if source == LOCAL:
@@ -171,6 +171,8 @@ class _Move:
     async def from_own_directories(self) -> bool:
         """Copies the local edits. They must be complete, which they are not after a time as a
         standby."""
+        if recorded_location(self._settings, self._ports.disk) in (None, LOCAL):
+            await require_same_edits(self._ports.disk, self._storage)
         await self._local.recover_unclosed(is_only_journal=True)
         first_txid = TxId((self._storage.newest_image_txid() or TxId(0)) + 1)
         ends = _ends_without_gap(self._ports.disk, self._storage, first_txid)

@@ -21,6 +21,7 @@ from hdfsd.namenode.storage.directory_differences import (
     image_differences,
 )
 from hdfsd.namenode.storage.file_copies import read_pieces, with_digest, write_pieces
+from hdfsd.namenode.storage.mixed_histories import copy_starts, require_same_edits
 from hdfsd.namenode.storage.name_directories import NameStorage, make_directory
 from hdfsd.ports.disk import Disk
 from hdfsd.storage.name_version import VERSION, in_current_layout, read_version, write_version
@@ -119,6 +120,9 @@ class FailedDirectories:
             info
         ):
             raise StorageError("it belongs to another namespace, or to another version of this one")
+        if storage.is_only_journal:
+            await require_same_edits(disk, storage, returning=directory)
+            await copy_starts(disk, storage, directory)
         for_images, for_edits = storage.roles(directory)
         while True:
             # Files that are written during the copy are missing too.

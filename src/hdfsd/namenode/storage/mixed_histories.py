@@ -1,24 +1,31 @@
-"""Driver. Refuses name directories of which one has missed a way back in time. Enforces P24.
+"""Driver. Refuses name directories that have different histories. Enforces P1 and P24.
 
 A start takes the newest image and the longest segments of all directories. A directory that was put
 back from before a rollback or a restore would therefore mix discarded edits into the namespace.
+Of two directories that went on separately, one would lose its edits.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from contextlib import suppress
+from functools import partial
 from itertools import permutations
 
 from hdfsd.base.errors import CorruptData, NotBuilt, StorageError
-from hdfsd.editlog import codec
+from hdfsd.editlog import codec, files, segment
 from hdfsd.editlog.frames import FrameScanner, offset_of
 from hdfsd.editlog.ops import EditOp
 from hdfsd.image.history import history_in
-from hdfsd.namenode.storage.name_directories import NameStorage
+from hdfsd.namenode.storage import divergence
+from hdfsd.namenode.storage.divergence import Content, Divergence, Segment, Start
+from hdfsd.namenode.storage.name_directories import IMAGE, NameStorage
 from hdfsd.namespace.histories import History, mark_in
 from hdfsd.ports.disk import Disk
+from hdfsd.storage.upgrade_states import CURRENT, has_content
 
+STARTS = f"{CURRENT}/hdfsd-starts"
+STARTS_BYTES_MAX = 1 << 16
 HEAD_BYTES = 1024
 """The first bytes of a segment, which include the name of its history."""
 
@@ -39,6 +46,77 @@ def require_one_history(disk: Disk, storage: NameStorage, *, has_journal: bool) 
                 " `current` out of the directory that was put back or was away; the next start"
                 " fills it from the others"
             )
+
+
+async def require_same_edits(disk: Disk, storage: NameStorage, returning: str = "") -> None:
+    """Raises StorageError if two directories went on separately, and OSError if one can't be
+    listed. Call this before any change, unless a shared journal has the edits. `returning` is a
+    failed directory that a running NameNode is about to overwrite."""
+    paths = [returning, *storage.all_dirs] if returning else storage.all_dirs
+    if len(paths) == 1 or (returning and not has_content(returning, disk.list)):
+        return
+    # All reads use the thread of `returning`, because the other threads write the edit log.
+    found = [await disk.in_thread(paths[0], partial(_content, disk, storage, d)) for d in paths]
+    if first := next(divergence.divergences(found), None):
+        raise StorageError(first.describe())
+    for one, other, result in divergence.copies_to_compare(found):
+        reads = _reader(disk, one.path), _reader(disk, other.path)
+        compare = partial(divergence.have_other_edits, *reads, min(one.last_txid, other.last_txid))
+        with suppress(OSError, CorruptData, NotBuilt):  # The replay and the scan report damage.
+            if await disk.in_thread(paths[0], compare):
+                raise StorageError(result.describe())
+    if returning and found[0].last_txid > (reached := max(one.last_txid for one in found[1:])):
+        raise StorageError(Divergence(returning, paths[1], reached).describe())
+
+
+async def record_start(disk: Disk, storage: NameStorage, start: Start) -> None:
+    """Adds a start to the list of each directory, before its first edit. Listed starts that are
+    not earlier have written nothing or were rolled back, so they are dropped."""
+    earlier = [one for one in _all_starts(disk, storage) if one.txid < start.txid]
+    data = divergence.encode_starts([*earlier, start])
+    for directory in storage.all_dirs:
+        try:
+            await disk.write_atomic(f"{directory}/{STARTS}", data)
+        except OSError as error:
+            storage.set_aside(directory, str(error))
+    storage.require_one()
+
+
+async def copy_starts(disk: Disk, storage: NameStorage, directory: str) -> None:
+    """Gives a returning directory the list of the others. Raises OSError."""
+    data = divergence.encode_starts(_all_starts(disk, storage))
+    await disk.write_atomic(f"{directory}/{STARTS}", data)
+
+
+def _all_starts(disk: Disk, storage: NameStorage) -> set[Start]:
+    return {start for directory in storage.all_dirs for start in _starts_in(disk, directory)}
+
+
+def _starts_in(disk: Disk, directory: str) -> list[Start]:
+    try:
+        return divergence.decode_starts(disk.read(f"{directory}/{STARTS}", limit=STARTS_BYTES_MAX))
+    except OSError:
+        return []
+
+
+def _content(disk: Disk, storage: NameStorage, directory: str) -> Content:
+    """Describes a directory. Files that can't be read are left out, because they prove nothing."""
+    segments: list[Segment] = []
+    images: list[tuple[int, str]] = []
+    for_images, for_edits = storage.roles(directory)
+    for name in disk.list(f"{directory}/{CURRENT}"):
+        path = f"{directory}/{CURRENT}/{name}"
+        with suppress(OSError, CorruptData, NotBuilt):
+            if for_edits and (one := files.parse_segment(name)):
+                last = one.last_txid or segment.scan_in_pieces(_reader(disk, path), path).last_txid
+                segments += [Segment(one.first_txid, last, path)] if last else []
+            elif for_images and (image := files.parse_image(name)) and image.kind == IMAGE:
+                images.append((image.txid, storage.stored_md5(path)))
+    return Content(directory, sorted(segments), sorted(images), _starts_in(disk, directory))
+
+
+def _reader(disk: Disk, path: str) -> divergence.Read:
+    return lambda offset, limit: disk.read(path, offset=offset, limit=limit)
 
 
 def history_after(disk: Disk, history: History, segment_paths: Iterable[str]) -> History:

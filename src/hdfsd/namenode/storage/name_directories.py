@@ -133,6 +133,8 @@ class NameStorage:
         self.failed_dirs: dict[str, str] = {}
         self.may_lose_directories = False
         """Whether an image may be missing in some directories, as in a running NameNode."""
+        self.is_only_journal = False
+        """Whether a running NameNode has no shared journal, so that edits exist only here."""
         self.empty_dirs: set[str] = set()
         """The failed directories that only lack their content, and get it without a request."""
         self.damage = Damage()
@@ -188,6 +190,31 @@ class NameStorage:
                 raise StorageError(
                     f"{key}: {directory} can't be written: {error.strerror}"
                 ) from error
+
+    def lock_existing(self) -> None:
+        """Works like `lock` for directories that should hold a namespace already."""
+        self.require_present()
+        self.lock()
+
+    def require_present(self) -> None:
+        """Raises StorageError if one of several directories is absent. Such a directory must not be
+        created, because the next start would take it for a new disk and fill it."""
+        absent = [d for d in self.all_dirs if not self._disk.exists(d)]
+        if not absent or len(self.all_dirs) == 1:
+            return
+        if not any(map(self.is_formatted, self.all_dirs)):
+            self.read_info()  # Its error says that the NameNode is not formatted.
+        point = self._missing_mount(absent[0])
+        cause = f"its disk is not mounted on {point}" if point else "it does not exist"
+        raise self.unusable(absent[0], cause)
+
+    def unusable(self, directory: str, cause: str) -> StorageError:
+        """Returns the error for a directory that must not be left out."""
+        return StorageError(
+            f"{directory} can't be used: {cause}. It may have newer edits than the other name"
+            " directories, so mount or repair its disk. If it is new or lost for good, create it as"
+            f" an empty directory, or take it out of {self.IMAGES_KEY} and {self.EDITS_KEY}"
+        )
 
     def unlock(self) -> None:
         self.forget_images()

@@ -1,15 +1,15 @@
 """Driver. Lets a NameNode start although some of its name directories are empty or out of reach.
 
-An empty directory has nothing to lose, and is filled from the others. One that is not mounted or
-can't be written may have newer edits than the others, which may have failed in the last run. So it
-is left out only if a shared journal has the edits.
+An empty directory has nothing to lose, and is filled from the others. One that is absent, is not
+mounted or can't be written may have newer edits than the others, which may have failed in the last
+run. So the start does without its files only if a shared journal has the edits.
 """
 
 from __future__ import annotations
 
 from contextlib import suppress
 
-from hdfsd.base.errors import CorruptData, StorageError
+from hdfsd.base.errors import CorruptData
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.ports.disk import Disk
 from hdfsd.storage.name_version import VERSION
@@ -19,6 +19,9 @@ from hdfsd.storage.upgrade_states import CURRENT, TEMPORARY, has_content
 def lock_usable(disk: Disk, storage: NameStorage, *, has_journal: bool) -> None:
     """Locks the directories, and sets aside those that the start can do without. Raises
     StorageError."""
+    storage.is_only_journal = not has_journal
+    if not has_journal:
+        storage.require_present()
     whole = [directory for directory in storage.image_dirs if _is_formatted(storage, directory)]
     if not whole or len(storage.all_dirs) == 1:
         storage.lock()
@@ -32,11 +35,7 @@ def lock_usable(disk: Disk, storage: NameStorage, *, has_journal: bool) -> None:
                 storage.set_aside(directory, f"it has no {CURRENT}/{VERSION}")
         except OSError as error:
             if not has_journal:
-                raise StorageError(
-                    f"{directory} can't be used: {error}. It may have newer edits than the other"
-                    " name directories. Bring it back, or replace it by an empty directory, or take"
-                    f" it out of {storage.IMAGES_KEY} and {storage.EDITS_KEY}"
-                ) from error
+                raise storage.unusable(directory, str(error)) from error
             storage.set_aside(directory, str(error))
     storage.require_one()
 
@@ -55,6 +54,9 @@ def outdated_directories(disk: Disk, storage: NameStorage) -> list[str]:
     for image in storage.images()[:1]:
         name = image.path.rpartition("/")[2]
         outdated += [d for d in storage.image_dirs if not disk.exists(f"{d}/{CURRENT}/{name}")]
+        for segment, _ in storage.segments(image.txid + 1) if storage.is_only_journal else ():
+            path = f"{CURRENT}/{segment.name}"
+            outdated += [d for d in storage.edits_dirs if not disk.exists(f"{d}/{path}")]
     return list(dict.fromkeys(outdated))
 
 

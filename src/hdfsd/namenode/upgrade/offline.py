@@ -23,6 +23,7 @@ from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.edits.same_history import require_history_of
 from hdfsd.namenode.edits.shared_journal import open_journal
 from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namenode.storage.mixed_histories import require_same_edits
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.reached_txid import require_reached
 from hdfsd.namenode.storage.way_back_marks import mark_way_back
@@ -95,6 +96,7 @@ class StoppedNameNode:
             disk=ports.disk, storage=self.storage, directories_min=settings.edits_dirs_min
         )
         if settings.journal is None:
+            await require_same_edits(ports.disk, self.storage)
             seen_txid = self.storage.read_seen_txid()
             await replay_local(state, local, seen_txid=seen_txid, now_ms=ports.clock.now_ms())
         else:
@@ -227,7 +229,7 @@ class StoppedNameNode:
 
     @asynccontextmanager
     async def _locked(self) -> AsyncIterator[UpgradeDirectories]:
-        self.storage.lock()
+        self.storage.lock_existing()
         try:
             yield await repair_directories(self.settings, self.ports, self.storage)
         finally:
