@@ -28,7 +28,7 @@ from hdfsd.wire.packets import Ack, Op, operation
 log = logging.getLogger(__name__)
 
 DOUBT_S = 60
-"""How long a DataNode is the last choice for reads after a slow or failed one."""
+"""How long a DataNode is the last choice for readers after a slow or failed read."""
 PROBE_MS = 5_000
 RENEWALS_MAX = 5
 

@@ -6,12 +6,10 @@ event loop. So each event loop needs a real thread, for which greenlets must wai
 
 from __future__ import annotations
 
-import os
-import socket
 import sys
 import threading
 from collections.abc import Callable
-from contextlib import suppress
+from importlib import import_module
 from queue import Empty, SimpleQueue
 from typing import Protocol
 
@@ -28,7 +26,7 @@ class Latch(Protocol):
 
 
 def new_latch() -> Latch:
-    return _SocketLatch() if _has_greenlets() else _QueueLatch()
+    return _GreenLatch() if _has_greenlets() else _QueueLatch()
 
 
 def start_thread(work: Callable[[], None], name: str) -> Callable[[], object]:
@@ -37,7 +35,7 @@ def start_thread(work: Callable[[], None], name: str) -> Callable[[], object]:
         thread = threading.Thread(target=work, name=name, daemon=True)
         thread.start()
         return thread.join
-    gevent, ended = sys.modules["gevent"], _SocketLatch()
+    gevent, ended = sys.modules["gevent"], _GreenLatch()
 
     def run() -> None:
         try:
@@ -69,24 +67,24 @@ class _QueueLatch:
             return False
 
 
-class _SocketLatch:
-    """A latch whose `wait` lets other greenlets run, because gevent has patched the sockets."""
+class _GreenLatch:
+    """A latch whose `wait` lets other greenlets run."""
 
     def __init__(self) -> None:
-        # gevent binds a socket object to the thread that has made it, but not a descriptor.
-        self._waiting, self._setting = (end.detach() for end in socket.socketpair())
+        self._is_set = False
+        self._wake: Callable[[], None] = lambda: None
 
     def set(self) -> None:
-        with suppress(BrokenPipeError):  # The waiting side has given up.
-            os.write(self._setting, b"!")
-        os.close(self._setting)
+        self._is_set = True
+        self._wake()
 
     def wait(self, limit_s: float | None = None) -> bool:
-        with socket.socket(fileno=self._waiting) as waiting:
-            waiting.settimeout(limit_s)
+        event = import_module("gevent.event").Event()
+        # Only this kind of watcher may be triggered by another real thread.
+        with sys.modules["gevent"].get_hub().loop.async_() as watcher:
+            watcher.start(event.set)
             try:
-                return bool(waiting.recv(1))
-            except TimeoutError:
-                if limit_s is None:
-                    raise  # A signal handler has raised it.
-                return False
+                self._wake = watcher.send
+                return self._is_set or bool(event.wait(limit_s))
+            finally:
+                self._wake = lambda: None

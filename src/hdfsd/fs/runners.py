@@ -166,7 +166,7 @@ class ThreadRunner:
             try:
                 # Unlike epoll, poll has no state in the kernel that a forked child would share.
                 made.set_result(loop := _Loop(selectors.PollSelector()))
-            except OSError as error:
+            except Exception as error:  # noqa: BLE001 - the starting thread raises it
                 made.set_exception(error)
                 is_made.set()
             else:
@@ -177,14 +177,14 @@ class ThreadRunner:
             self._needed_threads.discard(threading.get_ident())
 
         def stop() -> None:
-            running.call_soon_threadsafe(running.stop)
+            loop = made.result()
+            loop.call_soon_threadsafe(loop.stop)
             may_close.set()
             join()
 
         join = start_thread(serve, "hdfsd calls")
         is_made.wait()
-        running = made.result()
-        return running, stop
+        return made.result(), stop
 
     def close(self, clean_up: CleanUp | None) -> None:
         with self._lock:
@@ -252,5 +252,17 @@ async def _wind_up(clean_up: CleanUp | None) -> None:
 
 
 class _Loop(asyncio.SelectorEventLoop):
+    _csock: socket.socket | None
+
+    def _write_to_self(self) -> None:
+        """Wakes the loop. asyncio's method would also swallow the TimeoutError of a signal handler,
+        which has no errno."""
+        try:
+            if (waking := self._csock) is not None:
+                waking.send(b"\0")
+        except OSError as error:
+            if error.errno is None:
+                raise
+
     async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
         return await in_daemon_thread(partial(socket.getaddrinfo, host, port, **options))

@@ -25,11 +25,30 @@ COPY_BYTES = 1 << 20
 acknowledged, and the caller may change the buffer before that."""
 
 
+class _Cursor:
+    """The cache and the position of a reader. It does not refer to its file, so a file that the
+    program drops is freed at once."""
+
+    def __init__(self, fs: AbstractFileSystem, size: int) -> None:
+        self._fs = fs  # An unreferenced file system would close its connections.
+        self._size = size
+        self.cache: Any = None
+        self.position: dict[str, int] = {}
+
+    def read(self, length: int | None = -1, *, start: int) -> bytes:
+        length = -1 if length is None else int(length)
+        if (cache := self.cache) is None:
+            raise ValueError("I/O operation on closed file.")
+        end = self._size if length < 0 else start + length
+        data: bytes = cache._fetch(start, end) if end > start else b""
+        self.position["start"] = start + len(data)
+        return data
+
+
 class ReadFile(AbstractBufferedFile):  # type: ignore[misc]
     """A file that is open for reading. It keeps the size that it had when it was opened."""
 
     DEFAULT_BLOCK_SIZE = 1 << 20
-    cache: Any
 
     def __init__(
         self,
@@ -41,14 +60,30 @@ class ReadFile(AbstractBufferedFile):  # type: ignore[misc]
         **options: Any,
     ) -> None:
         self._fetch_range = fetch
-        # DuckDB's threads call `seek` and then `read` on one file, and hold only the GIL. Python
-        # may switch threads when it enters a method, so `read` would find another thread's
-        # position. A partial passes its keywords on before that point, so they hold the position.
-        read = partial(self._read_from, start=0)
-        self._position = read.keywords
-        if type(self) is ReadFile:
-            self.read = read
+        self._cursor = _Cursor(fs, size)
+        self._read = partial(self._cursor.read, start=0)
+        self._position = self._cursor.position = self._read.keywords
         super().__init__(fs, path, "rb", **{**options, "size": size})
+
+    def use_read_ahead(self, cache: ReadAhead) -> None:
+        """Installs the default cache, with which threads may share this file.
+
+        DuckDB's threads call `seek` and then `read`, and hold only the GIL. Python may switch
+        threads when it enters a method, which would then find another thread's position. So the
+        position is stored in the keywords of a partial, which C code copies before any switch, and
+        that partial replaces the method, unless a program has replaced it already.
+        """
+        self.cache = cache
+        if type(self).read is _OWN_READ:
+            self.__dict__["read"] = self._read
+
+    @property
+    def cache(self) -> Any:
+        return self._cursor.cache
+
+    @cache.setter
+    def cache(self, cache: Any) -> None:
+        self._cursor.cache = cache
 
     @property
     def loc(self) -> int:
@@ -86,17 +121,11 @@ class ReadFile(AbstractBufferedFile):  # type: ignore[misc]
     def _line_part(self, start: int, end: int) -> bytes:
         if isinstance(cache := self.cache, ReadAhead):
             return cache.line_part(start, end)
-        data = self._read_from(min(end - start, LINE_BYTES), start=start)
+        data = self._read(min(end - start, LINE_BYTES), start=start)
         return b"".join(data.partition(b"\n")[:2])
 
-    def _read_from(self, length: int | None = -1, *, start: int) -> bytes:
-        length = -1 if length is None else int(length)
-        if self.closed:
-            raise ValueError("I/O operation on closed file.")
-        end = self.size if length < 0 else start + length
-        data: bytes = self.cache._fetch(start, end) if end > start else b""
-        self._position["start"] = start + len(data)
-        return data
+    def read(self, length: int | None = -1) -> bytes:
+        return self._read(length)
 
     def readinto(self, b: WriteableBuffer) -> int:
         start = self._position["start"]
@@ -111,10 +140,17 @@ class ReadFile(AbstractBufferedFile):  # type: ignore[misc]
 
     def close(self) -> None:
         # Older versions of fsspec do not close their caches.
-        if isinstance(cache := getattr(self, "cache", None), ReadAhead):
+        if isinstance(cache := self.cache, ReadAhead):
             cache.close()
         super().close()
-        self.__dict__.pop("read", None)  # The partial forms a reference cycle with this file.
+
+    def __del__(self) -> None:
+        # In `fs.open(path).read()`, the file is freed before its partial is called.
+        if "read" not in self.__dict__:
+            super().__del__()
+
+
+_OWN_READ = ReadFile.read
 
 
 class WriteFile(AbstractBufferedFile):  # type: ignore[misc]

@@ -284,7 +284,8 @@ class HdfsdFileSystem(ManyFiles):
         listed: dict[str, list[Info] | Exception] = {}
         while pending:
             if pending[-1][0] not in listed:
-                # The next directories are listed ahead, but their errors keep the walk's order.
+                # Each thread lists several of the next directories ahead. Their errors are still
+                # handled in the order of the walk.
                 names = [name for name, _ in pending[-width * width :][::-1] if name not in listed]
                 listed.update(zip(names, outcomes(listing, names, handled, width), strict=True))
             directory, depth = pending.pop()
@@ -493,8 +494,8 @@ class HdfsdFileSystem(ManyFiles):
         if "cache_type" not in options:
             size = file.blocksize
             least = REQUEST_BYTES_MIN if size == ReadFile.DEFAULT_BLOCK_SIZE else size
-            file.cache = ReadAhead(
-                path, ranges, lambda: clusters.holding(path, "open")[0], least, size
+            file.use_read_ahead(
+                ReadAhead(path, ranges, lambda: clusters.holding(path, "open")[0], least, size)
             )
         return file
 

@@ -19,7 +19,7 @@ from hdfsd.fsspec.overlapped_writes import CopyPlan, copy_all, write_all
 
 
 class ManyFiles(AbstractFileSystem):  # type: ignore[misc]
-    """The base class of HdfsdFileSystem, which supplies the first two methods."""
+    """The base class of HdfsdFileSystem, which implements `_width` and `_slices`."""
 
     def _width(self, paths: Iterable[object], default: int, batch_size: int | None = None) -> int:
         """Returns how many threads may work on these paths."""

@@ -15,12 +15,11 @@ WIDTH_MAX = 64
 
 def width_of(batch_size: int | str | None, default: int) -> int:
     """Returns the number of threads for fsspec's option `batch_size`, whose -1 means no limit."""
-    text = str(batch_size or 0)
-    if text == "-1":
-        return WIDTH_MAX
-    if not text.isdecimal():
-        raise ValueError(f"batch_size is {batch_size!r}, but must be a positive int or -1")
-    return min(int(text) or default, WIDTH_MAX)
+    try:
+        width = int(batch_size or 0) or default
+    except ValueError:
+        raise ValueError(f"batch_size is {batch_size!r}, but must be a number") from None
+    return width if 0 < width < WIDTH_MAX else WIDTH_MAX
 
 
 def start_helper(work: Callable[[], None]) -> threading.Thread | None:

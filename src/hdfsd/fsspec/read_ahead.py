@@ -139,7 +139,7 @@ class ReadAhead(BaseCache):  # type: ignore[misc]
             ahead = self.blocksize
         end = min(self.size, max(end, start + max(ahead, self._least_bytes)))
         if last.data and self.size <= self.blocksize:
-            start, end = 0, self.size  # A file that fits the buffer needs no third request.
+            start, end = 0, self.size  # The second request fetches all of a small file.
         elif not run_bytes:
             # Formats with a footer are read from their end backwards.
             start = max(0, min(start, end - self._least_bytes))
@@ -153,6 +153,8 @@ class ReadAhead(BaseCache):  # type: ignore[misc]
         (_, key), self._last = self._last, (_Piece(), None)
         if self._paused is not None:
             self._paused.take(key)
+
+    __del__ = close
 
 
 def _follows(piece: _Piece, start: int) -> bool:

@@ -90,6 +90,8 @@ class Stream:
             else:
                 sock = _connected_under(watch, address, timeout_ms)
         except OSError as error:
+            if _is_from_handler(error):
+                raise
             raise ConnectFailed(f"{address}: {error}") from error
         stream = cls(sock, str(address), timeout_ms, is_crowded=not receives_data)
         if watch is not None:
@@ -162,8 +164,8 @@ class Stream:
         return DeadlineExceeded(f"{self.peer} accepted no data for {self._send_ms} ms")
 
     def _fail(self, error: OSError) -> NoReturn:
-        if isinstance(error, TimeoutError) and error.errno is None:
-            raise error  # It comes from the program's signal handler, not from the kernel.
+        if _is_from_handler(error):
+            raise error
         raise LinkError(f"{self.peer}: {error}") from error
 
     def fileno(self) -> int:
@@ -313,8 +315,8 @@ def _connected_under(watch: Watch, address: Address, timeout_ms: int) -> socket.
         left_ms = (timeout_ms or math.inf) - (time.monotonic() - began_s) * 1000
         try:
             return _connected(address, max(1, int(min(attempt_ms, left_ms))), None)
-        except TimeoutError:
-            if left_ms <= attempt_ms:
+        except TimeoutError as error:
+            if left_ms <= attempt_ms or _is_from_handler(error):
                 raise
         watch.check()
         attempt_ms *= 2
@@ -325,6 +327,11 @@ def _places_of(address: Address) -> Sequence[tuple[Any, ...]]:
     if _IPV4.fullmatch(address.host) and 0 <= address.port < 1 << 16:
         return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", (address.host, address.port))]
     return socket.getaddrinfo(address.host, address.port, type=socket.SOCK_STREAM)
+
+
+def _is_from_handler(error: OSError) -> bool:
+    """Returns whether a signal handler of the program has raised a time-out, and not a socket."""
+    return isinstance(error, TimeoutError) and error.errno is None and str(error) != "timed out"
 
 
 def _socket_class() -> type[socket.socket]:
@@ -347,6 +354,8 @@ def _connected(address: Address, timeout_ms: int, on_socket: OnSocket | None) ->
             sock.connect(place)
         except OSError as error:
             sock.close()
+            if _is_from_handler(error):
+                raise
             last_error = error
         else:
             sock.settimeout(None)

@@ -12,6 +12,7 @@ import sys
 import tarfile
 import threading
 import uuid
+import weakref
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -82,6 +83,15 @@ def test_threads_seek_and_read_one_file_without_a_lock(
             assert sum(pool.map(wrong_reads, range(8))) == 0
     finally:
         sys.setswitchinterval(interval_s)
+
+
+def test_a_dropped_reader_frees_its_buffer_at_once(fs: HdfsdFileSystem) -> None:
+    file = fs.open("/data")
+    read, cache = file.read, weakref.ref(file.cache)
+    del file
+    assert read(9) == DATA[:9]
+    del read
+    assert cache() is None
 
 
 def test_the_listing_of_a_tar_counts_as_reading_in_order(

@@ -68,5 +68,5 @@ def test_no_write_outlasts_an_interrupt() -> None:
 def test_a_batch_size_is_bounded_and_may_be_text() -> None:
     sizes = (None, 0, 1, "4", -1, 10**6)
     assert [width_of(size, 8) for size in sizes] == [8, 8, 1, 4, WIDTH_MAX, WIDTH_MAX]
-    with pytest.raises(ValueError, match="batch_size is -2"):
-        width_of(-2, 8)
+    with pytest.raises(ValueError, match="batch_size is 'x'"):
+        width_of("x", 8)

@@ -117,8 +117,8 @@ async def require_same_history(
     try:
         await _compare_head(journal, own, segment, txid, is_start)
     except QuorumLost:
-        # The replay checks the mark of the next segment, so a segment that the namespace contains
-        # is not worth a wait. The exception is a restore, which leaves the history's name as it is.
+        # An unreadable segment that is already applied can be skipped, because the replay checks
+        # the mark of the next one. That mark would not reveal a restore, however.
         if segment.in_progress or segment.last_txid > txid or _may_be_restore(segment):
             raise
     return True
