@@ -143,7 +143,8 @@ def _directories(conf: Configuration, roles: Sequence[str]) -> Iterator[str]:
     if NAMENODE in roles:
         names = NameNodeSettings.of_namenode(conf, *local_namenode(conf, is_local_host))
         own = (*names.name_dirs, *names.edits_dirs)
-        # An absent directory may have the newest edits, and a start would fill an empty one.
+        # An absent directory may have the newest edits. It must not be created here, because a
+        # start would then take it for a new disk.
         has_edits = names.journal is None and any(os.path.exists(f"{d}/current") for d in own)
         yield from filter(os.path.exists, own) if has_edits else own
     if ZKFC in roles:

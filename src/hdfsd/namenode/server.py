@@ -226,7 +226,7 @@ class NameNodeServer:
             await replay_local(state, local, seen_txid=seen_txid, now_ms=ports.clock.now_ms())
             start = Start(state.applied_txid + 1, ports.dice.token(TOKEN_BYTES).hex())
             await record_start(ports.disk, storage, start)
-            # A shorter copy of the last segment shows only now that the replay has finalized it.
+            # A shorter copy of the last segment can be detected only after the replay.
             outdated = outdated_directories(ports.disk, storage)
         elif outdated:
             await local.recover_unclosed()  # Only finalized segments are copied.

@@ -104,8 +104,9 @@ def divergences(found: Sequence[Content]) -> Iterator[Divergence]:
 def _went_past(other: Content, start: Start, present: Sequence[Content]) -> bool:
     """Returns whether a directory has transactions of its own from a start that it has missed.
 
-    Hadoop and older releases fill a directory without its list. So files that the directories
-    `present` at the start have too do not count, nor do starts from before the list begins.
+    `present` has the directories that list this start. Hadoop and older releases copy files between
+    directories, but not the lists. So a file proves nothing if it may be a copy from `present`.
+    A start also proves nothing if it is older than the first entry in the directory's list.
     """
     if not other.starts or start.txid < other.starts[0].txid:
         return False
@@ -125,8 +126,8 @@ def copies_to_compare(found: Sequence[Content]) -> Iterator[tuple[Segment, Segme
 
 
 def _settled_txid(found: Sequence[Content]) -> int:
-    """Returns the transaction up to which segments need no comparison: the directories have the
-    same image of it, and have begun a later segment."""
+    """Returns the transaction up to which segments need no comparison: all directories have an
+    identical image at that transaction, and have begun a later segment."""
     images = [set(one.images) for one in found if one.images]
     common = images[0].intersection(*images) if images else set()
     begun = (one.segments[-1].first_txid - 1 for one in found if one.segments)

@@ -55,7 +55,8 @@ async def require_same_edits(disk: Disk, storage: NameStorage, returning: str = 
     paths = [returning, *storage.all_dirs] if returning else storage.all_dirs
     if len(paths) == 1 or (returning and not has_content(returning, disk.list)):
         return
-    # All reads use the thread of `returning`, because the other threads write the edit log.
+    # All reads use the first directory's I/O thread. In a running NameNode, that is the returning
+    # directory, whose thread does not write the edit log.
     found = [await disk.in_thread(paths[0], partial(_content, disk, storage, d)) for d in paths]
     if first := next(divergence.divergences(found), None):
         raise StorageError(first.describe())
@@ -70,8 +71,8 @@ async def require_same_edits(disk: Disk, storage: NameStorage, returning: str = 
 
 
 async def record_start(disk: Disk, storage: NameStorage, start: Start) -> None:
-    """Adds a start to the list of each directory, before its first edit. Listed starts that are
-    not earlier have written nothing or were rolled back, so they are dropped."""
+    """Adds a start to the list of each directory, before its first edit. Entries with the same or a
+    higher txid have written nothing or were rolled back, so they are dropped."""
     earlier = [one for one in _all_starts(disk, storage) if one.txid < start.txid]
     data = divergence.encode_starts([*earlier, start])
     for directory in storage.all_dirs:

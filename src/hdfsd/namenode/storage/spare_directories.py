@@ -2,7 +2,7 @@
 
 An empty directory has nothing to lose, and is filled from the others. One that is absent, is not
 mounted or can't be written may have newer edits than the others, which may have failed in the last
-run. So the start does without its files only if a shared journal has the edits.
+run. So the NameNode starts without that directory only if a shared journal has the edits.
 """
 
 from __future__ import annotations
