@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from hdfsd.base.ids import NodeId, TxId
-from hdfsd.quorum.tally import Tally, VoteResult, committed, majority
+from hdfsd.quorum.tally import Tally, VoteResult, committed, credible_committed, majority
 
 
 @pytest.mark.parametrize(("total", "needed"), [(1, 1), (2, 2), (3, 2), (4, 3), (5, 3), (7, 4)])
@@ -67,3 +67,31 @@ def test_each_journal_votes_once() -> None:
     for journal in (JOURNALS[0], NodeId("stranger")):
         with pytest.raises(AssertionError):
             tally.fail(journal, "again")
+
+
+@pytest.mark.parametrize(
+    "groups", [("abc", "abd"), ("abc", "cde"), ("abc", "abcde"), ("abcd", "ab")]
+)
+def test_a_joint_quorum_needs_a_majority_of_each_set(groups: tuple[str, str]) -> None:
+    def suffices(voters: set[NodeId]) -> bool:
+        return all(len(voters & set(group)) > len(set(group) - voters) for group in groups)
+
+    journals = sorted(set(map(NodeId, "".join(groups))))
+    for votes in itertools.product("+-?", repeat=len(journals)):
+        tally: Tally[int] = Tally(journals, groups=groups)
+        yes, no, silent = ({j for j, vote in zip(journals, votes) if vote == v} for v in "+-?")
+        for journal in yes:
+            tally.answer(journal, 1)
+        for journal in no:
+            tally.fail(journal, "down")
+        assert tally.is_quorum(yes) == suffices(yes) == (tally.verdict is VoteResult.WON)
+        assert (tally.verdict is VoteResult.LOST) == (not suffices(yes | silent))
+        assert tally.is_won_without(journals[:1]) == suffices(yes - {"a"})
+
+
+@pytest.mark.parametrize(
+    ("claims", "credible"),
+    [([], 0), ([3, 5, 9], 5), ([3, 4, 4, 9], 4), ([5, 6, 9], 9), ([5, 6], 6)],
+)
+def test_only_a_majority_refutes_a_committed_txid(claims: list[int], credible: int) -> None:
+    assert credible_committed(claims, end_txid=5, needed=2) == credible

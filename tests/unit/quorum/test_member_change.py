@@ -1,0 +1,234 @@
+"""Changes of the set of JournalNodes under a writer (M2 to M7)."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from hdfsd.base.errors import IOFault, NoSuchMethod, QuorumLost
+from hdfsd.base.ids import TxId
+from hdfsd.quorum.journal import QuorumJournal
+from hdfsd.quorum.member_change import MemberChanges
+from hdfsd.sim.journals import INFO
+from hdfsd.storage.journal_members import Membership, record_in
+from tests.support.edit_frames import frames
+from tests.support.fakes.simulated_quorum import (
+    REFUSE,
+    SILENT,
+    Quorum,
+    nodes,
+    pause,
+    read_all,
+    roll,
+    simulated,
+    write,
+)
+from tests.support.waiting import until
+
+
+class Operator:
+    """The commands to one writer, which writes two transactions into each segment."""
+
+    def __init__(self, writer: QuorumJournal, first: int) -> None:
+        self.writer = writer
+        self._first = first
+        self._changes = MemberChanges()
+
+    async def roll(self) -> None:
+        self._first = await roll(self.writer, self._first)
+        await write(self.writer, self._first + 1)
+
+    async def run(self, command: str, digits: str = "") -> Membership:
+        return await self._changes.run(self.writer, self.roll, command, nodes(digits))
+
+
+async def begin(quorum: Quorum, spares: str = "4") -> Operator:
+    await quorum.start(spares)
+    return Operator(await quorum.writer(3, 5, 9), 6)
+
+
+async def check_members(quorum: Quorum, writer: QuorumJournal, digits: str) -> None:
+    """Checks that a NameNode with the first site file finds these members, each with all edits."""
+    edits = frames(1, writer.committed_txid)
+    assert await read_all(quorum.journal()) == edits
+    successor = await quorum.writer()
+    assert [row.journal for row in successor.health()] == list(map(str, nodes(digits)))
+    assert [quorum.finalized(digit) for digit in digits] == [edits] * len(digits)
+
+
+@pytest.mark.parametrize(
+    ("command", "named", "members"),
+    [("add", "45", "12345"), ("replace", "14", "423"), ("replace", "142536", "456")],
+)
+@simulated
+async def test_the_new_set_gets_every_edit(
+    quorum: Quorum, command: str, named: str, members: str
+) -> None:
+    operator = await begin(quorum, "456")
+    assert (await operator.run(command, named)).members == nodes(members)
+    fetched = [
+        (at, one.stateToAccept.startTxId)
+        for at, method, one in quorum.calls
+        if method == "fetch_segment"
+    ]
+    assert len(fetched) == len(set(fetched))
+    assert {at for at, _ in fetched} == set(members) - set("123")
+    await pause()
+    await quorum.start("123456")
+    await check_members(quorum, operator.writer, members)
+
+
+@simulated
+async def test_a_dead_member_is_replaced_and_a_lagging_one_is_completed(quorum: Quorum) -> None:
+    quorum.disturb("2", "journal")
+    operator = await begin(quorum)
+    quorum.faults.clear()
+    await operator.roll()
+    quorum.power_off("1")
+    await asyncio.wait_for(operator.run("replace", "14"), 15)
+    await check_members(quorum, operator.writer, "423")
+
+
+@simulated
+async def test_removed_members_no_longer_count(quorum: Quorum) -> None:
+    operator = await begin(quorum, "45")
+    await operator.run("add", "45")
+    assert (await operator.run("remove", "12")).members == nodes("345")
+    quorum.kill("45")
+    for call in (operator.writer.confirm, quorum.journal().recover):
+        with pytest.raises(QuorumLost):
+            await call()
+    with pytest.raises(IOFault, match="is outdated"):
+        await operator.writer.format(INFO, force=True)
+
+
+@pytest.mark.parametrize(
+    ("digits", "fault", "text"),
+    [
+        ("4", REFUSE, "jn4:8485 of the new set does not answer: .*refuses"),
+        ("4", SILENT, "jn4:8485 of the new set does not answer: .* 10000 ms"),
+        ("3", REFUSE, "jn3:8485 of the new set does not answer"),
+        ("1", NoSuchMethod("unknown"), "jn1:8485 is a JournalNode of Hadoop"),
+        ("12", REFUSE, "surveyJournal"),
+    ],
+)
+@simulated
+async def test_a_failed_survey_changes_nothing(
+    quorum: Quorum, digits: str, fault: Exception | float, text: str
+) -> None:
+    operator = await begin(quorum, "45")
+    quorum.disturb(digits, "survey_journal", fault)
+    with pytest.raises(IOFault, match=text) as caught:
+        await operator.run("replace", "1425")
+    assert "unfinished" not in str(caught.value)
+    assert quorum.receivers("store_membership") == quorum.receivers("join_journal") == ""
+    for command in ("resume", "undo"):
+        with pytest.raises(IOFault, match="no change is unfinished"):
+            await operator.run(command)
+
+
+@pytest.mark.parametrize(
+    ("step", "text"), [("join_journal", "can't join"), ("fetch_segment", "can't copy txids 1 to 3")]
+)
+@pytest.mark.parametrize(("command", "members"), [("resume", "423"), ("undo", "123")])
+@simulated
+async def test_a_successor_ends_a_failed_change(
+    quorum: Quorum, step: str, text: str, command: str, members: str
+) -> None:
+    operator = await begin(quorum)
+    quorum.disturb("4", step)
+    for arguments in [("replace", "14"), ("resume",)]:
+        with pytest.raises(IOFault, match=f"{text}.*the change is unfinished"):
+            await operator.run(*arguments)
+    with pytest.raises(IOFault, match="resume or undo it first"):
+        await operator.writer.discard_segments(TxId(1))
+    quorum.faults.clear()
+    first = operator.writer.committed_txid + 1
+    successor = Operator(await quorum.writer(first), first)
+    quorum.calls.clear()
+    with pytest.raises(IOFault):
+        await operator.run("resume")
+    assert quorum.receivers("join_journal") == ""  # A replaced writer must format nothing (M7).
+    await successor.run(command)
+    await check_members(quorum, successor.writer, members)
+
+
+@pytest.mark.parametrize("step", ["survey_journal", "join_journal", "fetch_segment"])
+@simulated
+async def test_undo_interrupts_a_change_that_waits(quorum: Quorum, step: str) -> None:
+    operator = await begin(quorum)
+    quorum.disturb("4", step, SILENT)
+    change = asyncio.ensure_future(operator.run("replace", "14"))
+    await pause(1)
+    for command in ("add", "resume"):
+        with pytest.raises(IOFault, match="another change is running"):
+            await operator.run(command, "5")
+    record = await asyncio.wait_for(operator.run("undo"), 5)
+    assert (record.members, record.target) == (nodes("123"), ())
+    with pytest.raises(IOFault, match=r"has stopped the change$"):
+        await change
+    await check_members(quorum, operator.writer, "123")
+
+
+@simulated
+async def test_the_set_changes_only_when_the_last_segment_is_copied(quorum: Quorum) -> None:
+    operator = await begin(quorum)
+    quorum.disturb("4", "fetch_segment", 4)
+    with pytest.raises(IOFault, match="not copied in time"):
+        await operator.run("replace", "14")
+    assert "4" not in quorum.receivers("journal")
+    quorum.disturb("4", "fetch_segment", 0.5)
+    quorum.disturb("2", "start_log_segment")
+    await operator.run("resume")
+    quorum.faults.clear()
+    await check_members(quorum, operator.writer, "423")
+
+
+@simulated
+async def test_a_roll_during_the_copy_leaves_no_gap(quorum: Quorum) -> None:
+    async def roll_for_a_checkpoint() -> None:
+        quorum.disturb("4", "fetch_segment", 0.05)
+        await until(lambda: quorum.receivers("fetch_segment") == "4444")
+        await operator.roll()
+
+    operator = await begin(quorum)
+    await asyncio.gather(roll_for_a_checkpoint(), operator.run("replace", "14"))
+    await check_members(quorum, operator.writer, "423")
+
+
+@pytest.mark.parametrize("refusing", ["12", "45"], ids=["old", "new"])
+@simulated
+async def test_the_joint_state_needs_a_majority_of_both_sets(quorum: Quorum, refusing: str) -> None:
+    def refuse_joint_record() -> None:
+        if record_in(quorum.calls[-1][2]).is_joint:
+            raise REFUSE
+
+    operator = await begin(quorum, "45")
+    quorum.disturb(refusing, "store_membership", refuse_joint_record)
+    with pytest.raises(IOFault, match="storeMembership"):
+        await operator.run("replace", "1425")
+    with pytest.raises(QuorumLost):
+        await operator.writer.confirm()
+    with pytest.raises(IOFault, match="is recovering the journal"):
+        await operator.run("undo")
+    await pause()
+    quorum.faults.clear()
+    quorum.kill(refusing)
+    with pytest.raises(QuorumLost):
+        await quorum.journal().recover()
+    await quorum.start(refusing)
+    quorum.kill("1")
+    await check_members(quorum, operator.writer, "453")
+
+
+@simulated
+async def test_a_takeover_follows_a_change_that_overtakes_it(quorum: Quorum) -> None:
+    operator = await begin(quorum)
+    quorum.disturb("123", "new_epoch", 0.8)
+    successor = asyncio.ensure_future(quorum.writer())
+    await pause()
+    quorum.faults.clear()
+    await operator.run("replace", "14")
+    assert (await successor).committed_txid == operator.writer.committed_txid
+    assert quorum.finalized("4") == frames(1, operator.writer.committed_txid)
