@@ -14,7 +14,7 @@ class Area:
 
 
 JOURNAL_TESTS = """
-    unit/quorum/test_* unit/journal/test_* scenarios/test_qjm unit/namenode/edits/test_same_history
+    unit/quorum/test_* unit/journal/test_* scenarios/test_qjm unit/namenode/edits/test_same_history*
     unit/namenode/ha/test_predecessor unit/web/daemons/test_journalnode_pages
     unit/web/daemons/test_edits_transfer unit/cli/inspect/test_journal
 """

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import random
+import re
 from array import array
 from collections.abc import Mapping
 from dataclasses import replace
@@ -212,3 +214,70 @@ def test_the_majority_agrees_with_counting(contents: list[JournalContent]) -> No
             assert durable == (most >= 2)
         if durable:
             assert len(holders) >= 2
+
+
+def runs(txids: set[int]) -> list[tuple[int, int]]:
+    return list(
+        zip(
+            sorted(t for t in txids if t - 1 not in txids),
+            sorted(t for t in txids if t + 1 not in txids),
+        )
+    )
+
+
+def test_the_findings_agree_with_sets_of_txids() -> None:
+    dice = random.Random(0)
+    for _ in range(200):
+        names = dice.choice(["a", "abc", "abcde"])
+        held = {name: {t for t in range(300, 312) if dice.random() < 0.6} for name in names}
+        is_final, claim = dice.random() < 0.3, dice.randrange(308, 313)
+        verdict = verify(
+            [
+                journal(
+                    name, *(report(*run, finalized=is_final) for run in runs(own)), committed=claim
+                )
+                for name, own in held.items()
+            ]
+        )
+        found, anywhere = "\n".join(texts(verdict)) + "\n", set().union(*held.values())
+        durable = {t for t in anywhere if sum(t in own for own in held.values()) > len(names) / 2}
+        assert verdict.durable == runs(durable)
+        gaps = [f"{a} to {b}" for a, b in runs(set(range(min(anywhere), max(anywhere))) - anywhere)]
+        assert re.findall("no journal holds txids (.*)", found) == gaps
+        assert re.findall("has no transactions (.*)", found) == (gaps if names == "a" else [])
+        assert ("as committed" in found) == (claim > max(durable, default=0))
+        for name, own in held.items():
+            lacking = ", ".join(f"{a} to {b}" for a, b in runs(durable - own))
+            assert "".join(re.findall(f"{name} lacks txids (.*), which", found)) == lacking
+        rare = re.findall(r"(\w+): txids (\d+) to (\d+) are on", found)
+        oldest, newest = min(durable, default=0), max(durable, default=0)
+        assert {t: kind for kind, a, b in rare for t in range(int(a), int(b) + 1)} == {
+            t: "note" if t < oldest or (t > newest and not is_final) else "problem"
+            for t in anywhere - durable
+        }
+
+
+@pytest.mark.parametrize("common", range(6))
+@pytest.mark.parametrize("first", [2, 301])
+def test_copies_diverge_at_their_first_difference(first: int, common: int) -> None:
+    own, other = report(first, first + 5), report(first, first + 5)
+    other.checksums[common] += 1
+    spans = verify([journal("a", other), journal("b", own), journal("c", own)]).spans
+    expected = [
+        (first, first + common - 1, "abc", ()),
+        (first + common, first + 5, "bc", (("a",),)),
+    ]
+    assert [(s.first_txid, s.last_txid, "".join(s.holders), s.others) for s in spans] == expected[
+        not common :
+    ]
+
+
+@pytest.mark.parametrize(
+    ("unreadable", "may_be_acknowledged"), [(0, False), (1, False), (2, True), (3, True)]
+)
+def test_unreadable_journals_may_complete_a_majority(
+    unreadable: int, may_be_acknowledged: bool
+) -> None:
+    others = [replace(journal(str(n)), error="down" if n < unreadable else None) for n in range(4)]
+    found = texts(verify([journal("a", report(1, 5, finalized=False)), *others]))
+    assert any("may have acknowledged" in text for text in found) == may_be_acknowledged

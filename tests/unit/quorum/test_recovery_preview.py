@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from array import array
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -237,3 +238,19 @@ def answer_of(effects: list[Effect]) -> Any:
 def test_numbers_of_journals(count: int) -> None:
     forecast = preview([journal(str(n), report(1, 5)) for n in range(count)])
     assert f"a majority is {count // 2 + 1}" in forecast.sentences[0]
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"learning_until": 9},
+        {"formatted": False},
+        {"damaged": {1: "bad"}},
+        *({"accepted": {1: AcceptedRecovery(TxId(last), True, Epoch(1))}} for last in (4, 6)),
+    ],
+)
+def test_a_recovery_needs_a_majority_of_sound_journals(change: dict[str, Any]) -> None:
+    sound = [journal(name, report(1, 5)) for name in "abc"]
+    for count in range(4):
+        forecast = preview([replace(one, **change) for one in sound[:count]] + sound[count:])
+        assert (forecast.possible, forecast.end_txid) == ((True, 5) if count < 2 else (False, None))

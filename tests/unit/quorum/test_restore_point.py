@@ -1,5 +1,8 @@
 from __future__ import annotations
 
+import itertools
+from contextlib import nullcontext
+
 import pytest
 
 from hdfsd.base.errors import QuorumLost
@@ -42,3 +45,35 @@ def test_copies_from_a_later_restore_do_not_pass_for_new_edits(txid, named):
     late = [RemoteSegment(1, txid, True), restore_segment(txid)]
     copied = [*RESTORED, restore_segment(txid)]
     assert set(strays(10, {"a": copied, "b": copied, "c": late}, {})) == set(named)
+
+
+@pytest.mark.parametrize("txid", [300, 301, 302, 303])
+def test_later_edits_count_only_if_a_majority_has_begun_their_segment(txid: int) -> None:
+    restored = [RemoteSegment(1, txid, True), RemoteSegment(txid + 1, txid + 3, True)]
+    for counts in itertools.product(range(4), repeat=3):
+        manifests = {
+            name: restored + [RemoteSegment(txid + 4, txid + 3 + count, False)][:count]
+            for name, count in zip("abc", counts)
+        }
+        continued = {name: txid + 3 + count for name, count in zip("abc", counts) if count > 1}
+        assert strays(txid, manifests, {}) == (continued if counts.count(0) > 1 else {})
+        with nullcontext() if len(continued) == 3 else pytest.raises(QuorumLost):
+            assert strays(txid, manifests, {"d": "silent", "e": "silent"}) == {}
+
+
+@pytest.mark.parametrize("txid", [300, 301])
+def test_each_segment_of_another_history_is_noticed_beside_the_right_one(txid: int) -> None:
+    restored = [
+        RemoteSegment(txid - 6, txid - 4, True),
+        RemoteSegment(txid - 3, txid, True),
+        restore_segment(txid),
+    ]
+    for first, last in itertools.combinations_with_replacement(range(txid - 3, txid + 7), 2):
+        extra = RemoteSegment(first, last, True)
+        is_foreign = (
+            extra not in restored and first != txid + 4 and (last > txid or last == first + 2)
+        )
+        copied = [*restored, extra]
+        assert set(strays(txid, {"a": restored, "b": copied, "c": copied}, {})) == set(
+            "bc" * is_foreign
+        )

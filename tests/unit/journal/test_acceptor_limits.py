@@ -1,0 +1,189 @@
+"""Each number in a request, just below, at and above what the journal accepts."""
+
+from __future__ import annotations
+
+import itertools
+from dataclasses import replace
+from typing import Any
+
+from hdfsd.base.ids import TxId
+from hdfsd.journal.acceptor import Acceptor
+from hdfsd.journal.effects import Append, FetchSegment, InstallSynced, Refuse
+from hdfsd.journal.maintenance import InstallSegment
+from hdfsd.journal.requests import step
+from hdfsd.journal.state import Accepted, JournalState, Place, Segment
+from hdfsd.sim.journals import INFO
+from hdfsd.storage.journal_members import Membership, attach
+from hdfsd.wire.messages import qjournal
+from hdfsd.wire.storage_info import namespace_message
+from tests.support.edit_frames import frame, frames
+from tests.support.fakes.simulated_quorum import nodes
+
+EPOCH, SERIAL = 500, 700
+AROUND = (-1, 0, 1)
+
+
+def info(epoch: int = EPOCH, serial: int = SERIAL + 1, **more: int) -> qjournal.RequestInfoProto:
+    return qjournal.RequestInfoProto(epoch=epoch, ipcSerialNumber=serial, **more)
+
+
+def accepts(acceptor: Acceptor, method: str, request: Any) -> bool:
+    return not isinstance(step(acceptor, method, request)[-1], Refuse)
+
+
+def batch(head: qjournal.RequestInfoProto, segment: int, first: int, last: int) -> Any:
+    return qjournal.JournalRequestProto(
+        reqInfo=head,
+        segmentTxnId=segment,
+        firstTxnId=first,
+        numTxns=last - first + 1,
+        records=frames(first, last),
+    )
+
+
+def writing() -> Acceptor:
+    """Returns a journal with 301 to 303 finalized, and 307 to 310 open. 308 is committed."""
+    state = JournalState(INFO.storage, segments={TxId(301): Segment(TxId(301), TxId(303), True)})
+    acceptor = Acceptor("ns1", "/journal", state)
+    start = qjournal.StartLogSegmentRequestProto(
+        reqInfo=info(serial=0), txid=307, layoutVersion=-67
+    )
+    assert accepts(acceptor, "start_log_segment", start)
+    assert accepts(
+        acceptor, "journal", batch(info(serial=SERIAL, committedTxId=308), 307, 307, 310)
+    )
+    return acceptor
+
+
+def test_both_paths_accept_only_the_next_batch_of_the_writer() -> None:
+    for epoch, serial, committed, segment, first in itertools.product(AROUND, repeat=5):
+        is_next = epoch == segment == first == 0 and serial > 0 and committed >= 0
+        head = (EPOCH + epoch, SERIAL + serial, 308 + committed, 307 + segment)
+        request = batch(info(*head[:2], committedTxId=head[2]), head[3], 311 + first, 313)
+        slow, fast, append = writing(), writing(), Append(311 + first, 313, request.records)
+        assert accepts(slow, "journal", request) == fast.continues(head, append) == is_next
+        if is_next:
+            fast.continued(head, append)
+            assert vars(fast) == vars(slow)
+
+
+def test_a_promise_fences_the_writer_on_both_paths() -> None:
+    acceptor = writing()
+    assert accepts(
+        acceptor, "heartbeat", qjournal.HeartbeatRequestProto(reqInfo=info(EPOCH + 1, 0))
+    )
+    for epoch in (EPOCH, EPOCH + 1):
+        assert not acceptor.continues((epoch, SERIAL + 1, 308, 307), Append(311, 311, frame(311)))
+        assert not accepts(acceptor, "journal", batch(info(epoch), 307, 311, 311))
+
+
+def test_a_new_epoch_is_higher_and_of_the_same_namespace() -> None:
+    own = INFO.storage
+    for more, other, cluster in itertools.product(AROUND, AROUND, ("A", own.cluster_id, "Z")):
+        storage = replace(own, namespace_id=own.namespace_id + other, cluster_id=cluster)
+        request = qjournal.NewEpochRequestProto(
+            nsInfo=namespace_message(replace(INFO, storage=storage)), epoch=EPOCH + more
+        )
+        assert accepts(writing(), "new_epoch", request) == (more > 0 and storage == own)
+
+
+def test_a_segment_is_finalized_only_at_its_end() -> None:
+    for (first, last), more, is_open in itertools.product(
+        [(301, 303), (307, 310)], AROUND, (True, False)
+    ):
+        acceptor = writing()
+        if not is_open:
+            acceptor.abort_segment([])
+        request = qjournal.FinalizeLogSegmentRequestProto(
+            reqInfo=info(), startTxId=first, endTxId=last + more
+        )
+        assert accepts(acceptor, "finalize_log_segment", request) == (more == 0)
+
+
+def test_a_recovery_keeps_committed_edits_and_fetches_any_other_copy() -> None:
+    for last, committed, seen, before in itertools.product(
+        range(306, 312), range(306, 311), AROUND, (None, *AROUND)
+    ):
+        acceptor, epoch = writing(), EPOCH + 5
+        acceptor.state.committed = TxId(committed)
+        own = EPOCH if before is None else epoch + before
+        if before is not None:
+            acceptor.state.accepted[307] = Accepted(307, 310, True, own)
+        request = qjournal.AcceptRecoveryRequestProto(
+            reqInfo=info(epoch),
+            stateToAccept={"startTxId": 307, "endTxId": last},
+            fromURL=f"http://jn2/getJournal?jid=ns1&seenEpoch={own + seen}",
+        )
+        kinds = set(map(type, step(acceptor, "accept_recovery", request)))
+        is_valid = last >= max(307, committed) and own <= epoch
+        assert (Refuse not in kinds) == is_valid
+        assert (FetchSegment in kinds) == (is_valid and (last, seen) != (310, 0))
+
+
+def test_purges_and_discards_remove_only_whole_segments() -> None:
+    for txid in range(300, 313):
+        acceptor = writing()
+        acceptor.state.accepted[307] = Accepted(307, 310, True, EPOCH)
+        assert accepts(
+            acceptor,
+            "purge_logs",
+            qjournal.PurgeLogsRequestProto(reqInfo=info(), minTxIdToKeep=txid),
+        )
+        assert list(acceptor.state.segments) == ([301, 307] if txid <= 303 else [307])
+        assert bool(acceptor.state.accepted) == (txid <= 307)
+        acceptor = writing()
+        is_done = accepts(
+            acceptor, "discard_segments", qjournal.DiscardSegmentsRequestProto(startTxId=txid)
+        )
+        assert is_done == (txid not in (302, 303, 308, 309, 310))
+        kept = [first for first in (301, 307) if first < txid or not is_done]
+        assert list(acceptor.state.segments) == kept
+        assert acceptor.open_first == (307 if 307 in kept else None)
+        assert acceptor.state.committed == (txid - 1 if is_done else 308)
+
+
+def test_a_copied_segment_overlaps_neither_a_finalized_one_nor_the_open_start() -> None:
+    for first, last in itertools.combinations_with_replacement(range(299, 310), 2):
+        acceptor = writing()
+        kinds = set(map(type, step(acceptor, "install_segment", InstallSegment(first, last))))
+        is_free = {301, 302, 303, 307}.isdisjoint(range(first, last + 1))
+        assert (InstallSynced in kinds) == is_free
+        assert (Refuse in kinds) == (not is_free and (first, last) != (301, 303))
+        assert acceptor.durable_txid == (max(303, last) if is_free else 303)
+
+
+def test_a_manifest_shows_only_synced_edits() -> None:
+    for since, synced in itertools.product(range(302, 312), range(306, 311)):
+        acceptor = writing()
+        acceptor.synced(TxId(synced))
+        shown = [(one.first_txid, one.last_txid) for one in acceptor.manifest(TxId(since), True)]
+        assert shown == [(a, b) for a, b in [(301, 303), (307, synced)] if b >= max(a, since)]
+
+
+def test_a_record_of_members_is_replaced_only_by_a_later_one_for_this_node() -> None:
+    own = Place(Membership(nodes("123"), version=5, epoch=EPOCH), "jn2:8485")
+    for version, epoch, digit in itertools.product(AROUND, AROUND, "123"):
+        acceptor = writing()
+        acceptor.state.place = own
+        new = Place(
+            Membership(nodes("456"), version=5 + version, epoch=EPOCH + epoch), f"jn{digit}:8485"
+        )
+        request = attach(
+            qjournal.HeartbeatRequestProto(reqInfo=info()), new.record, {"name": new.name}
+        )
+        is_valid = epoch == 0 and digit == "2"
+        assert accepts(acceptor, "store_membership", request) == is_valid
+        assert acceptor.state.place == (new if is_valid and version > 0 else own)
+
+
+def test_a_long_journal_is_described_by_its_newest_segments() -> None:
+    acceptor = writing()
+    for first in range(1, 24):
+        acceptor.state.put(Segment(first, first, True, "bad" * (first == 16)))
+    parts = acceptor.describe().split("; ")
+    assert parts[1:4] == [
+        "15 older segments from txid 1",
+        "16..16 finalized damaged",
+        "17..17 finalized",
+    ]
+    assert parts[-1] == "307..310 in progress open"
