@@ -7,6 +7,9 @@ LIBHADOOP := $(HADOOP)/lib/native/libhadoop.so
 KUBERNETES := $(HADOOP)/kubernetes
 RCLONE := $(HADOOP)/rclone/bin/rclone
 PORCUPINE := $(HADOOP)/porcupine
+CROSS := $(abspath $(HADOOP)/cross)
+# A caller who has cargo-zigbuild builds the wheels with their own Rust.
+WHEEL_TOOLS := $(if $(shell command -v cargo-zigbuild),,$(CROSS)/bin/cargo-zigbuild)
 BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 MOUNT := $(VENV)/.mount
@@ -19,7 +22,7 @@ PYTEST = $(BIN)/python -m pytest \
   $(if $(BASETEMP),--basetemp=$(BASETEMP)/$(shell echo $(JOB) | cksum | cut -c 1-6))
 TEST_FOLDERS := bench/tests tests
 # The files that use a marker. Every worker would otherwise collect all tests, only to drop most.
-marked = $(sort $(shell grep -rlE --include='test_*.py' 'mark\.$(1)\b' $(TEST_FOLDERS)))
+marked = $(sort $(shell grep -srlE --include='test_*.py' 'mark\.$(1)\b' $(TEST_FOLDERS)))
 # All tests of a file run in one worker, and files start in the order of tests/conftest.py.
 SPREAD := --dist loadfile --no-loadscope-reorder
 # Tests of clusters mostly wait, so there are more of them at a time than processors.
@@ -51,6 +54,12 @@ CHAOS ?= 600
 SEED ?= 1
 MINUTES ?= 45
 SOAK_SEED ?= $(shell shuf -n 1 -i 1000000-999999999)
+SOAK_PYTEST = HDFSD_SOAK_SEED=$(or $(HDFSD_SOAK_SEED),$(SOAK_SEED)) $(PYTEST) --timeout 3000
+PLANTED_FILES = $(sort $(call marked,planted) $(call marked,sim))
+PYTHON_CLUSTER_TESTS := tests/system/failover/test_failover.py tests/system/clients/test_hdfs_native.py
+PYTHON_TESTS := $(addprefix tests/unit/,wire editlog rpc namenode standby journal datanode) \
+  tests/golden tests/formats
+MUTANTS ?= 200
 APPS ?= tests/apps
 APPLICATIONS := $(foreach name,pyspark hbase spark flink hive iceberg,$(HADOOP)/apps/$(name)/.complete)
 OTHER_JARS := $(HADOOP)/router/.complete $(HADOOP)/newest/.complete
@@ -77,7 +86,7 @@ export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 .PHONY: help setup lint lint-rust check test test-rest test-all test-packages \
   test-sim test-planted test-python test-python-cluster test-conda \
   test-soak test-soak-parts soak sim sim-part sim-blocks sim-pipelines sim-journal sim-quiet sim-members sim-machines sim-pairs sim-remember fuzz chaos histories interop interop-setup apps \
-  campaigns campaign-coverage \
+  campaigns campaign-coverage mutants soak-setup \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs site \
   bench-outages bench-repairs bench-failover bench-lock-outages bench-checkpoint bench-journal-kinds \
   bench-observers bench-shell bench-soak bench-datanode-start bench-datanode-memory dense-packages lock clean
@@ -91,13 +100,19 @@ help:
 	@echo "make interop  tests with Apache Hadoop (downloads its jars, needs Java)"
 	@echo "make docs     write the generated pages under docs/"
 	@echo
+	@echo "Before a release:"
+	@echo "make release-check  everything that .ci/run leaves out; it continues from $(RELEASE_TABLE)"
+	@echo "                    (some parts: PARTS='fuzz seeds/% tests/system/%')"
+	@echo "make release-status lists each part as passed, failed, older or missing"
+	@echo
 	@echo "Further tests:"
 	@echo "make test-rest    the part of test-all that make test leaves out"
 	@echo "make test-sim tests of the simulator: chosen seeds, and those that find the planted bugs"
 	@echo "make test-planted plants each bug, which the simulator or a model must find"
+	@echo "make mutants  MUTANTS=$(MUTANTS) random changes of the product, which tests must notice (SOAK_SEED= repeats a run)"
 	@echo "make soak     the long campaigns, with fresh seeds, for MINUTES=$(MINUTES) (SOAK_SEED= repeats a run)"
-	@echo "make test-soak    the tests that are too long for the gate; PART=N runs one part of them"
-	@echo "make test-soak-parts  prints the numbers of these parts"
+	@echo "make test-soak    the tests that are too long for the gate; PART=N runs one folder of them"
+	@echo "make test-soak-parts  prints the numbers of these folders"
 	@echo "make sim-remember records the seeds that find the planted bugs, for test-sim"
 	@echo "make sim      SEEDS=$(SEEDS) seeds of a simulated cluster with all causes of failovers"
 	@echo "make sim-part     CI_SEEDS=$(CI_SEEDS) of these seeds"
@@ -233,26 +248,29 @@ test-sim: $(READY)
 	@$(PYTEST) -n auto --timeout 3000 -m "sim and not (soak or planted)" $(call marked,sim)
 
 test-planted: test-packages $(READY)
-	@$(PYTEST) -n $(or $(PROCESSES),auto) --timeout 3000 -m planted \
-	  $(sort $(call marked,planted) $(call marked,sim))
+	@$(PYTEST) -n $(or $(PROCESSES),auto) --timeout 3000 -m planted $(PLANTED_FILES)
 
 sim-remember: $(READY)
 	HDFSD_REMEMBER_SEEDS=1 $(PYTEST) -n auto --timeout 3000 -m "sim and not soak" $(call marked,sim)
 
-test-soak: test-packages interop-setup $(OTHER_JARS) $(OLD_JARS) $(RCLONE)
+soak-setup: test-packages interop-setup $(OTHER_JARS) $(OLD_JARS) $(RCLONE)
 	@scripts/need /usr/sbin/debootstrap debootstrap "tests of the container image" \
 	  ganesha.nfsd nfs-ganesha "tests of NFS" mount.nfs nfs-common "tests of NFS" \
 	  /usr/lib/$$(uname -m)-linux-gnu/ganesha/libfsalvfs.so nfs-ganesha-vfs "tests of NFS" \
 	  $(if $(filter x86_64,$(shell uname -m)),linux.uml user-mode-linux "tests of NFS") \
 	  modprobe kmod "tests of NFS" nfs-cp libnfs-utils "tests of NFS"
-	@files=$$($(if $(PART),$(BIN)/python -m tests.soak.parts --part $(PART),echo) $(call marked,soak)) && \
-	  $(PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) --timeout 3000 -m soak $$files
 
-test-soak-parts: $(READY)
-	@$(BIN)/python -m tests.soak.parts $(call marked,soak)
+SOAK_PART = $(or $(word $(PART),$(SOAK_FOLDERS)),$(error The parts are numbered from 1 to $(words $(SOAK_FOLDERS))))
+
+test-soak: soak-setup
+	$(SOAK_PYTEST) -n $(INTEROP_WORKERS) $(SPREAD) -m soak \
+	  $(if $(PART),$(call in_folder,$(SOAK_PART)),$(call marked,soak))
+
+test-soak-parts:
+	@seq -s ' ' $(words $(SOAK_FOLDERS))
 
 # The downloads come first, so that they do not use up the time of the campaigns.
-soak: test-packages interop-setup $(OTHER_JARS) $(OLD_JARS) $(APPLICATIONS)
+soak: soak-setup $(APPLICATIONS)
 	$(BIN)/python -m tests.soak.run --minutes $(MINUTES) --seed $(SOAK_SEED) --make $(MAKE)
 
 sim: $(READY)
@@ -293,6 +311,9 @@ campaigns: $(READY)
 
 campaign-coverage: $(READY)
 	$(BIN)/python -m tests.campaigns.measure --seed $(FIRST_SEED) $(MEASURE)
+
+mutants: $(READY)
+	$(BIN)/python -m tests.mutants.run --seed $(SOAK_SEED) --count $(MUTANTS) --jobs $$(nproc)
 
 fuzz: $(READY)
 	$(BIN)/python -m tests.fuzz.run --seconds $(FUZZ) --seed $(FUZZ_SEED)
@@ -335,20 +356,25 @@ compiled test-compiled:
 # These two targets test without the native extension: a real cluster, then the packages that use it.
 test-python-cluster: $(READY)
 	HDFSD_NATIVE=0 $(PYTEST) -q -n $(or $(PROCESSES),2) $(SPREAD) -m "not slow and not soak" \
-	  tests/system/failover/test_failover.py tests/system/clients/test_hdfs_native.py
+	  $(PYTHON_CLUSTER_TESTS)
 
 test-python: test-python-cluster
-	HDFSD_NATIVE=0 $(PYTEST) -q -n $(WORKERS) $(SPREAD) -m "not sim and not slow" \
-	  $(addprefix tests/unit/,wire editlog rpc namenode standby journal datanode) tests/golden \
-	  tests/formats
+	HDFSD_NATIVE=0 $(PYTEST) -q -n $(WORKERS) $(SPREAD) -m "not sim and not slow" $(PYTHON_TESTS)
 
 test-conda: $(READY)
 	@scripts/need /usr/sbin/krb5kdc krb5-kdc "a secure cluster" kinit krb5-user "a secure cluster" \
 	  /usr/sbin/kadmin.local krb5-admin-server "a secure cluster"
 	tests/pythons/run $(BIN)/python $(CONDA_PYTHONS)
 
-wheels: $(READY)
-	for machine in x86_64 aarch64; do \
+$(CROSS)/bin/cargo-zigbuild:
+	@command -v micromamba >/dev/null || \
+	  { echo "The wheels need micromamba, or the tools in docs/contributors/native.md." >&2; exit 1; }
+	micromamba create -q -y --no-pyc -p $(CROSS) --override-channels -c conda-forge python pip \
+	  $(addsuffix =1.94,rust rust-std-x86_64-unknown-linux-gnu rust-std-aarch64-unknown-linux-gnu)
+	$(CROSS)/bin/pip install -q --disable-pip-version-check cargo-zigbuild ziglang
+
+wheels: $(READY) $(WHEEL_TOOLS)
+	$(if $(WHEEL_TOOLS),PATH="$(CROSS)/bin:$$PATH";) for machine in x86_64 aarch64; do \
 	  HDFSD_PLATFORM=manylinux_2_17_$$machine $(BIN)/python -m hatchling build -t wheel || exit; \
 	done
 
@@ -520,6 +546,7 @@ lock: $(READY)
 	  --universal --python-version 3.11 --custom-compile-command "make lock" -q -o requirements.lock
 
 include $(dir $(firstword $(MAKEFILE_LIST)))tests/gate.mk
+include $(dir $(firstword $(MAKEFILE_LIST)))tests/release.mk
 
 clean:
 	rm -rf $(VENV) $(BENCH_VENV) $(HADOOP) .mypy_cache .pytest_cache .ruff_cache .hypothesis native/target
