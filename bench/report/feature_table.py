@@ -1,4 +1,4 @@
-"""Core. The tables of a NameNode's CPU time with each feature, and without the extension."""
+"""Core. The table of a NameNode's CPU time with each feature."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import NamedTuple
 from bench.report.figures import markdown, number
 from bench.report.main_table import verdict
 
-FACTOR_TARGET, PYTHON_TARGET = 1.5, 0.5
+FACTOR_TARGET = 1.5
 LOCATED = "located listing"
 LISTINGS = ("getListing", LOCATED, "getContentSummary")
 READS = ("getFileInfo", "getBlockLocations", *LISTINGS)
@@ -24,7 +24,7 @@ class Feature(NamedTuple):
     calls: tuple[str, ...] = CALLS
 
 
-SITE_FEATURES = {
+FEATURES = {
     "users": Feature("eight users"),
     "acls": Feature("default ACLs"),
     "quotas": Feature("quotas"),
@@ -33,8 +33,6 @@ SITE_FEATURES = {
     "racks": Feature("racks", ("getBlockLocations", LOCATED)),
     "tokens": Feature("block tokens", ("getBlockLocations", LOCATED)),
     "audit": Feature("the audit log"),
-}
-FEATURES = SITE_FEATURES | {
     "zone": Feature("an encryption zone"),
     "striped": Feature("striped files"),
     "open": Feature("10 of the files are open", READS),
@@ -69,20 +67,6 @@ def feature_table(ours: Costs, theirs: Costs) -> str:
         lines.append([FEATURES[name].title, *cells, verdict(is_met)])
     target = f"at most {FACTOR_TARGET}×, or Hadoop's factor"
     return markdown(("feature", *map(_title, CALLS), target), lines)
-
-
-def python_table(by_tree: Costs, reference: str) -> str:
-    """Returns the costs without the extension beside those of the reference commit."""
-    titles = ("without the extension", f"{reference}, µs", "this commit, µs", "share")
-    lines = (
-        (
-            *(f"{_title(call)}, {tree}", number(cost.base_us), number(cost.us)),
-            *(f"{cost.factor:.2f}", verdict(cost.factor <= PYTHON_TARGET)),
-        )
-        for tree, costs in by_tree.items()
-        for call, cost in costs.items()
-    )
-    return markdown((*titles, f"at most {PYTHON_TARGET}"), lines)
 
 
 def _title(call: str) -> str:

@@ -55,10 +55,8 @@ class Meter:
 
     @classmethod
     @contextmanager
-    def started(
-        cls, features: Collection[str], kind: str = hadoop.HDFSD, **variables: str
-    ) -> Iterator[Meter]:
-        with featured_cluster(features, kind, variables) as cluster:
+    def started(cls, features: Collection[str], kind: str = hadoop.HDFSD) -> Iterator[Meter]:
+        with featured_cluster(features, kind) as cluster:
             yield cls(cluster, features)
 
     def turn(self, calls: Collection[str], *, counts_declined: bool = False) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import tempfile
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
@@ -67,10 +67,8 @@ def creation(path: str) -> Message:
 
 
 @contextmanager
-def featured_cluster(
-    features: Collection[str], kind: str, variables: Mapping[str, str]
-) -> Iterator[SingleCluster]:
-    """Only the NameNode has this kind and gets the variables. The DataNodes are always hdfsd's."""
+def featured_cluster(features: Collection[str], kind: str) -> Iterator[SingleCluster]:
+    """Only the NameNode has this kind. The DataNodes are always hdfsd's."""
     kinds = {"nn": kind} | dict.fromkeys(("dn0", "dn1", "dn2"), hadoop.HDFSD)
     with ExitStack() as stack:
         root = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hdfsd-bench-")))
@@ -80,12 +78,10 @@ def featured_cluster(
         if "zone" in features:
             kms = stack.enter_context(Kms(root / "kms"))
             cluster.core_site["hadoop.security.key.provider.path"] = kms.uri
-        cluster.environments["nn"] |= variables
         _configure(cluster, features)
         cluster.prepare("nn", "-format", *hadoop.UNATTENDED, kind=hadoop.HDFSD)
-        cluster.forks = not variables  # The fork server has already imported the package.
-        cluster.start("nn")
         cluster.forks = True
+        cluster.start("nn")
         cluster.start(*cluster.named("dn"))
         cluster.wait_until_writable("nn")
         _fill(cluster, features)

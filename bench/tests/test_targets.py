@@ -9,7 +9,7 @@ from defusedxml import ElementTree
 
 from bench.experiments import python_clients
 from bench.report import chart
-from bench.report.feature_table import Cost, feature_table, python_table
+from bench.report.feature_table import Cost, feature_table
 from bench.report.figures import Figures
 from bench.report.main_table import MainTable
 from bench.report.ratio import Ratio, mean_of
@@ -67,11 +67,6 @@ def test_a_larger_factor_of_hadoop_raises_the_target_of_a_feature() -> None:
     assert feature_table(ours, {}).endswith("| **2.00×** (25 %) | **no** |")
     theirs = {"acls": {"mkdirs": Cost(50, 150, 3.0)}}
     assert feature_table(ours, theirs).endswith("| 2.00× (25 %); Hadoop 3.00× | yes |")
-
-
-def test_reads_in_python_must_take_half_the_time_of_the_reference() -> None:
-    table = python_table({"site": {"getListing": Cost(1000, 600, 0.6)}}, "abc")
-    assert table.endswith("| `getListing`, site | 1,000 | 600 | 0.60 | **no** |")
 
 
 def test_python_clients_are_compared_with_the_faster_peer_round_by_round() -> None:
