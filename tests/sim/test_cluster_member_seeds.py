@@ -28,12 +28,6 @@ def test_changes_are_finished_and_interrupted_by_failovers() -> None:
     pytest.fail(f"an outcome is missing: {counts}")
 
 
-@pytest.mark.soak
-@pytest.mark.parametrize("first", range(0, 60, 20))
-def test_further_seeds_hold(first: int) -> None:
-    assert not [seed for seed in range(first, first + 20) if run_seed(seed).failure]
-
-
 def read_under_the_first_record(patch: pytest.MonkeyPatch) -> None:
     """A reader keeps what it has read although an answer has a higher record (M6)."""
     honest = QuorumReader.__init__

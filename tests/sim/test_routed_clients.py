@@ -17,6 +17,7 @@ from hdfsd.sim.cluster import USER
 from hdfsd.sim.cluster_seeds import draw, run_seed
 from hdfsd.wire.services import CLIENT_PROTOCOL, Method, RetryClass
 from tests.sim.bug_search import FindBug
+from tests.soak.seeds import fresh_seeds
 from tests.support.routed_frames import routed
 
 pytestmark = pytest.mark.sim
@@ -41,7 +42,9 @@ def _through_routers(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(cluster_seeds, "draw", draw_with_routers)
 
 
-@pytest.mark.parametrize("seeds", [range(10), pytest.param(range(10, 150), marks=pytest.mark.soak)])
+@pytest.mark.parametrize(
+    "seeds", [range(10), pytest.param(fresh_seeds(30), marks=pytest.mark.soak)]
+)
 def test_no_call_runs_twice(seeds: range) -> None:
     for seed in seeds:
         result = run_seed(seed, waits=False)

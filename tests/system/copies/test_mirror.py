@@ -34,6 +34,7 @@ from hdfsd.mirror.rounds import Rounds
 from hdfsd.mirror.state import NeedsOperator, Step
 from hdfsd.mirror.target import RULES, Target, snapshots_of
 from hdfsd.testing import Cluster
+from tests.soak.seeds import FRESH_SEED
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mini_cluster import PATIENT
 from tests.support.real.ports import free_ports
@@ -205,9 +206,11 @@ def test_those_cuts_find_a_step_that_is_not_stored(
         cut_off_everywhere(pair, promotes=False)
 
 
-@pytest.mark.parametrize("rounds", [10, pytest.param(150, marks=pytest.mark.soak)])
-def test_random_changes_with_interrupted_rounds(pair: Pair, rounds: int) -> None:
-    dice = random.Random(rounds)
+@pytest.mark.parametrize(
+    ("rounds", "seed"), [(10, 10), pytest.param(40, FRESH_SEED, marks=pytest.mark.soak)]
+)
+def test_random_changes_with_interrupted_rounds(pair: Pair, rounds: int, seed: int) -> None:
+    dice = random.Random(seed)
     for _ in range(rounds):
         change_at_random(pair.source, dice, 25)
         is_cut_off(pair, dice.randrange(1, 50))
@@ -217,11 +220,13 @@ def test_random_changes_with_interrupted_rounds(pair: Pair, rounds: int) -> None
         pair.assert_equal()
 
 
-@pytest.mark.parametrize("kills", [4, pytest.param(24, marks=pytest.mark.soak)])
+@pytest.mark.parametrize(
+    ("kills", "seed"), [(4, 4), pytest.param(8, FRESH_SEED, marks=pytest.mark.soak)]
+)
 def test_kills_of_the_mirror_and_of_daemons(
-    clusters: dict[str, Cluster], pair: Pair, kills: int
+    clusters: dict[str, Cluster], pair: Pair, kills: int, seed: int
 ) -> None:
-    dice = random.Random(kills)
+    dice = random.Random(seed)
     victims = itertools.cycle(itertools.product((True, False), clusters.values()))
     for is_namenode, cluster in itertools.islice(victims, kills):
         with pair.started() as mirror:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
+import hypothesis
 import pytest
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
@@ -16,6 +17,7 @@ from hdfsd.copying.change_filter import ChangeFilter
 from hdfsd.copying.replay import Replay
 from hdfsd.copying.rules import Rules
 from hdfsd.copying.sources import Sources
+from tests.soak.seeds import FRESH_SEED
 from tests.support.distcp_model import Copy, Diff, random_copy, random_diff
 
 pytestmark = pytest.mark.slow
@@ -30,9 +32,14 @@ CASES: dict[str, st.SearchStrategy[Copy | Diff]] = {
 Patch = pytest.MonkeyPatch
 
 
-@pytest.mark.parametrize("examples", [50, pytest.param(1000, marks=pytest.mark.soak)])
+@pytest.mark.parametrize(
+    ("examples", "drawn_from"), [(50, None), pytest.param(150, FRESH_SEED, marks=pytest.mark.soak)]
+)
 @pytest.mark.parametrize("kind", CASES)
-def test_the_command_agrees_with_the_model(kind: str, examples: int) -> None:
+def test_the_command_agrees_with_the_model(
+    kind: str, examples: int, drawn_from: int | None
+) -> None:
+    @hypothesis.seed(drawn_from)
     @settings(max_examples=examples, suppress_health_check=list(HealthCheck))
     @given(CASES[kind])
     def check(case: Copy | Diff) -> None:

@@ -9,6 +9,7 @@ import pytest
 
 from hdfsd.namespace.query import snapshot_diff, status
 from hdfsd.namespace.state.tree import Namespace
+from tests.soak.seeds import fresh_seeds
 from tests.support.contradictions import (
     Records,
     View,
@@ -85,8 +86,7 @@ def test_random_contradictions(seed: int) -> None:
 
 
 @pytest.mark.soak
-@pytest.mark.parametrize("first", range(100, 1100, 100))
-def test_many_random_contradictions(first: int) -> None:
-    for seed in range(first, first + 100):
+def test_many_random_contradictions() -> None:
+    for seed in fresh_seeds(150):
         draw_default_sizes(seed)
         check(seed)

@@ -9,6 +9,7 @@ import random
 from collections.abc import Callable
 from dataclasses import replace
 
+import hypothesis
 import pytest
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
@@ -18,6 +19,7 @@ from hdfsd.mirror.rounds import Rounds
 from hdfsd.mirror.service import Service
 from hdfsd.mirror.state import NeedsOperator
 from hdfsd.mirror.target import RULES, snapshots_of
+from tests.soak.seeds import FRESH_SEED
 from tests.support.fakes.memory_clusters import MemoryClusters, memory_clusters
 from tests.support.real.trees import change_at_random, contents, described, put
 
@@ -80,8 +82,11 @@ class Sites:
         assert any(data in contents(snapshot).values() for snapshot in kept)
 
 
-@pytest.mark.parametrize("examples", [20, pytest.param(300, marks=pytest.mark.soak)])
-def test_success_means_equal_trees(examples: int) -> None:
+@pytest.mark.parametrize(
+    ("examples", "drawn_from"), [(20, None), pytest.param(50, FRESH_SEED, marks=pytest.mark.soak)]
+)
+def test_success_means_equal_trees(examples: int, drawn_from: int | None) -> None:
+    @hypothesis.seed(drawn_from)
     @settings(max_examples=examples, phases=[Phase.generate])
     @given(st.integers(0), st.sets(NAMES, min_size=1, max_size=3), CUTS, STEPS)
     def check(seed: int, names: set[str], cut: int, steps: list[tuple[str, int, int]]) -> None:

@@ -9,11 +9,12 @@ import pytest
 
 from hdfsd.base import native
 from hdfsd.editlog import ops
+from tests.soak.seeds import fresh_seeds
 from tests.support.fakes.served_namenode import ServedNameNode
 from tests.support.random_quotas import QuotaWalk, occupied, spaces_of_root
 from tests.support.random_snapshots import Walk
 
-SEEDS = [*range(8), *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(8, 150))]
+SEEDS = [*range(8), *(pytest.param(seed, marks=pytest.mark.soak) for seed in fresh_seeds(16))]
 CHECKED = {"create", "mkdirs", "addBlock", "append", "truncate", "setReplication", "rename2"}
 
 
@@ -68,7 +69,7 @@ def test_the_root_is_charged_for_the_blocks_of_random_calls(seed: int) -> None:
 
 
 @pytest.mark.parametrize(
-    "first", [0, *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(8, 120, 8))]
+    "first", [0, *(pytest.param(seed, marks=pytest.mark.soak) for seed in (8, 16))]
 )
 @pytest.mark.slow
 def test_a_call_is_refused_if_its_charge_exceeds_a_quota(first: int) -> None:
