@@ -5,10 +5,15 @@ from __future__ import annotations
 import itertools
 from typing import Any
 
-from hdfsd.base.ids import Address, TxId
+import pytest
+
+from hdfsd.base.ids import Address, Epoch, TxId
 from hdfsd.journal import catchup
 from hdfsd.journal.catchup import PeerView
 from hdfsd.journal.state import Segment
+from hdfsd.sim.journals import INFO
+from hdfsd.storage.journal_members import Membership
+from tests.support.fakes.simulated_quorum import nodes
 
 SPANS = [(301, 303), (304, 304), (305, 310), (311, 313), (314, 315)]
 WHOLE = tuple(Segment(first, last, True) for first, last in SPANS)
@@ -53,3 +58,30 @@ def test_every_overlap_is_a_divergence() -> None:
 
 def test_the_answering_peers_meet_every_majority() -> None:
     assert [catchup.answers_needed(count) for count in range(2, 10)] == [1, 2, 2, 3, 3, 4, 4, 5]
+
+
+@pytest.mark.parametrize(
+    ("members", "target", "is_adopted"),
+    [
+        ("123", "", True),
+        ("123", "124", False),
+        ("124", "", False),
+        ("1234", "", False),
+        ("12", "", False),
+    ],
+)
+def test_only_a_member_of_a_stable_set_formats_itself(
+    members: str, target: str, is_adopted: bool
+) -> None:
+    record = Membership(nodes(members), nodes(target), version=3, epoch=9)
+    peer = catchup.PeerIdentity(INFO.storage, Epoch(8), TxId(1), record)
+    adopt = catchup.adoption(dict.fromkeys(nodes("12"), peer), 3, nodes("123")).adopt
+    assert (adopt is not None) == is_adopted
+    if adopt is not None:
+        assert (adopt.promised, adopt.learn_until, adopt.place.name) == (9, 1, "jn3:8485")
+
+
+def test_the_peers_take_turns_as_the_first_source() -> None:
+    offers = dict.fromkeys(nodes("123"), PeerView(WHOLE, TxId(0), TxId(0), ""))
+    for turn, order in enumerate(["123", "231", "312"] * 2):
+        assert catchup.plan({}, None, offers, turn).wanted[0].sources == nodes(order)

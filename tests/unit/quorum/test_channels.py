@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import itertools
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -11,6 +13,7 @@ from hdfsd.base.ids import Address
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.quorum.channels import JournalChannels
 from tests.support.edit_frames import frames
+from tests.support.fakes.simulated_quorum import REFUSE, SILENT, Quorum, nodes, simulated
 from tests.support.real.journal_rig import NAMESPACE, SETTINGS, Rig, play, read_all, write
 
 
@@ -73,3 +76,32 @@ def test_the_distinct_journalnodes_go_on_if_they_are_a_majority(tmp_path: Path) 
         assert sum(row.in_sync for row in writer.health()) == 2
 
     play(tmp_path, story)
+
+
+@simulated
+async def test_a_failed_journal_is_asked_again_after_growing_pauses(
+    quorum: Quorum, caplog: pytest.LogCaptureFixture
+) -> None:
+    def refuse() -> None:
+        asked_s.append(quorum.world.loop.time())
+        raise REFUSE
+
+    asked_s: list[float] = []
+    quorum.disturb("2", "get_journal_state", SILENT)
+    quorum.disturb("3", "get_journal_state", refuse)
+    for timeout_ms, warnings in [(1900, 0), (4000, 1)]:
+        asked_s.clear()
+        with pytest.raises(QuorumLost):
+            await quorum.journal(journal_state_ms=timeout_ms).recover()
+        assert caplog.text.count("still waiting") == warnings
+    assert [round(b - a, 1) for a, b in itertools.pairwise(asked_s)] == [0.1, 0.2, 0.4, 0.8, 1, 1]
+
+
+@simulated
+async def test_an_even_number_of_journalnodes_is_warned_of(
+    quorum: Quorum, caplog: pytest.LogCaptureFixture
+) -> None:
+    for count in range(1, 7):
+        quorum.address = replace(quorum.address, nodes=nodes("123456"[:count]))
+        quorum.journal()
+    assert [text[0] for text in caplog.messages if "odd number" in text] == ["2", "4", "6"]

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import itertools
+from dataclasses import replace
 from functools import partial
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
@@ -16,6 +18,7 @@ from hdfsd.quorum.whole_segments import fetch_copies, finalized_segments
 from hdfsd.sim.journals import CURRENT_DIR
 from tests.support.edit_frames import deletions, frames
 from tests.support.fakes.simulated_quorum import (
+    SETTINGS,
     SILENT,
     Quorum,
     nodes,
@@ -126,3 +129,41 @@ async def test_a_repair_gets_every_copy_that_is_left(quorum: Quorum) -> None:
         quorum.platter(left[0]).lose(path)
     with pytest.raises(IOFault, match="HTTP 404"):
         await fetch()
+
+
+@simulated
+async def test_each_finalized_segment_is_fetched_once_from_one_journal(quorum: Quorum) -> None:
+    await quorum.writer(300, 304, 308, 312, 313)
+    await quorum.start("123")
+    quorum.platter("1").lose(f"{CURRENT_DIR}/{finalized_name(1, 300)}")
+    reader, http = (
+        quorum.journal(sizes=replace(SETTINGS.sizes, recent_segments=1)),
+        quorum.client.http_client,
+    )
+    with patch.object(http, "request", wraps=http.request) as request:
+        for since in range(297, 309, 2):
+            assert (await reader.edits(TxId(since), 2)).data == frames(since, since + 1)
+    assert [call.args[1][7:10] for call in request.mock_calls] == ["jn1", "jn2", "jn2", "jn2"]
+    for since in (301, 299, 309, 305):
+        assert (await reader.edits(TxId(since), 2)).data == frames(since, since + 1)
+
+
+@simulated
+async def test_an_open_segment_is_read_beside_a_copy_that_ends_early(quorum: Quorum) -> None:
+    writer = await quorum.writer(5)
+    quorum.disturb("1", "journal")
+    await write(writer, 12)
+    await quorum.start("123")
+    for since in (1, 6):
+        assert await read_all(quorum.journal(), since, 3) == frames(since, 12)
+
+
+@simulated
+async def test_a_chunk_says_whether_more_may_follow(quorum: Quorum) -> None:
+    await quorum.writer(5)
+    reader = quorum.journal()
+    assert [(await reader.edits(TxId(1), count)).is_end for count in (4, 5, 6)] == [
+        False,
+        False,
+        True,
+    ]
