@@ -46,7 +46,8 @@ def hold_unplanted(plant: Plant, run_seed: RunSeed, seeds: Iterable[int], found:
     seed = _seeds_in(TABLE.read_text()).get(_test_name())
     assert seed is not None, f"{TABLE.name} has no seed for this bug: run make sim-remember"
     run = partial(run_seed, seed)
-    if (key := (run.func, repr((run.args, run.keywords)))) not in _held:
+    file = _test_name().partition("::")[0]  # The fixtures of a file may change its runs.
+    if (key := (file, run.func, repr((run.args, run.keywords)))) not in _held:
         failure = run().failure
         assert not failure, f"seed {seed}: {failure}"
         _held.add(key)
