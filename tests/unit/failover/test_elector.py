@@ -192,3 +192,25 @@ def test_no_two_requests_have_the_same_ticket() -> None:
         elector.step(ElectionEvent(EventKind.QUIT))
     assert len(set(seen)) == len(seen) == 3
     assert elector.describe() == "out of the election"
+
+
+def test_only_the_newest_request_is_answered_in_a_long_life() -> None:
+    elector, used = Elector(), set()
+    assert not elector.is_active
+    for _ in range(3):
+        (request,) = elector.join(b"me").effects
+        session = request.ticket
+        for answer in ("OPENED", "LOCK_WON", "OLD_ACTIVE", "FENCED", "CLAIMED", "PROMOTED"):
+            for ticket, kind in product(used - {session}, (EventKind[answer], EventKind.EXPIRED)):
+                assert not elector.step(ElectionEvent(kind, ticket)).reason
+            assert not elector.is_active
+            used.add(request.ticket)
+            (request,) = elector.step(ElectionEvent(EventKind[answer], request.ticket)).effects
+        assert elector.is_active
+        elector.step(ElectionEvent(EventKind.QUIT_FENCED))
+        assert not elector.step(ElectionEvent(EventKind.EXPIRED, session)).reason
+
+
+def test_only_an_equal_breadcrumb_needs_no_fencing() -> None:
+    elector = elector_in(ElectionState.READING)
+    assert [one for one in ("a", "me", "z") if elector.is_own(one.encode())] == ["me"]

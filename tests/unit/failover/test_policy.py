@@ -141,3 +141,11 @@ def test_an_ineligible_namenode_never_joins(reported: ServiceState) -> None:
     made.ceded(1000, 10)
     assert made.recheck(11).action is PolicyAction.WAIT
     assert made.recheck(1010).action is PolicyAction.NOTHING
+
+
+def test_a_hold_lasts_to_its_last_millisecond() -> None:
+    made = Policy()
+    assert made.health_changed(HEALTHY, 0).wait_ms == 0
+    made.ceded(7, 3)
+    for now_ms, left_ms in ((3, 7), (9, 1), (10, 0), (11, 0)):
+        assert made.hold_ms(now_ms) == made.recheck(now_ms).wait_ms == left_ms

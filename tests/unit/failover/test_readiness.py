@@ -41,3 +41,10 @@ def test_table(
     decision = decide(obstacle, others, waited_ms)
     assert decision.joins is joins
     assert reason in decision.reason
+
+
+def test_a_namenode_names_the_first_able_peer_and_does_not_wait_again() -> None:
+    others = [ABLE, PeerStatus("nn2", STANDBY, True)]
+    early, late = (decide("replays", others, OTHERS_FIRST_MS + ms) for ms in (-1, 1))
+    assert (early.joins, late.joins) == (False, True)
+    assert all("nn7" in one.reason for one in (early, late))

@@ -55,3 +55,31 @@ def test_the_journalnodes_are_asked_when_the_limit_would_be_reached() -> None:
     cut = CutSuspicion(LIMIT_MS)
     cut.testified(LIMIT_MS - 100, 5_000, has_reported=False)
     assert cut.due_ms == 5_100
+
+
+@pytest.mark.parametrize("pause_ms", [DOUBT_MS, REST_MS])
+def test_a_pause_begins_with_its_cause(pause_ms: int) -> None:
+    cut, now_ms = CutSuspicion(LIMIT_MS), 65_535
+    assert not cut.is_writer_missed
+    if pause_ms == REST_MS:
+        assert report(cut, 5, REPORTS + 1)
+        cut.holder_changed(now_ms)
+        assert not cut.is_writer_missed
+    else:
+        cut.doubt(now_ms)
+    assert not report(cut, now_ms + pause_ms - 1)
+    assert not report(cut, now_ms + pause_ms, REPORTS - 1)
+    assert report(cut, now_ms + pause_ms, 1)
+
+
+def test_only_new_evidence_hastens_the_next_question() -> None:
+    cut = CutSuspicion(901)
+    for silent_ms, has_reported, wait_ms in (
+        (0, False, 450),
+        (901, False, 0),
+        (950, False, 450),
+        (901, True, 0),
+        (900, True, 1),
+    ):
+        cut.testified(silent_ms, 1023, has_reported=has_reported)
+        assert (cut.due_ms - 1023, cut.is_writer_missed) == (wait_ms, silent_ms > 900)

@@ -87,3 +87,17 @@ def test_a_machine_is_erratic_for_a_while_after_two_gaps_in_its_answers() -> Non
     for _ in range(rule.RECENT_ATTEMPTS):
         suspicion.answered()
     assert not suspicion.is_erratic
+
+
+@pytest.mark.parametrize(("yield_ms", "attempts"), [(0, 5), (250, 6), (450, 7)])
+def test_only_the_last_attempt_needs_the_silence(yield_ms: int, attempts: int) -> None:
+    suspicion, limit_ms = Suspicion(1003, yield_ms), 1003 + yield_ms
+    assert (suspicion.attempt_ms, suspicion.failures, suspicion.is_lost) == (200, 0, False)
+    suspicion.answered()
+    silences = [0] * (attempts - 1) + [limit_ms - 1, limit_ms]
+    assert verdicts(suspicion, list(map(silent_for, silences))) == [False] * attempts + [True]
+    assert suspicion.failures == attempts
+
+
+def test_a_testimony_names_each_journalnode() -> None:
+    assert silent_for(7).describe() == "jn1 7 ms ago, jn2 7 ms ago"

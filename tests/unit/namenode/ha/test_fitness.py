@@ -30,3 +30,11 @@ def test_a_standby_with_blocks_needs_a_datanode_that_has_reported_and_is_not_sta
     assert obstacle(world) == ""
     world.now_ms += world.settings.stale_interval_ms
     assert obstacle(world) == "no DataNode reports to it"
+
+
+def test_one_datanode_that_reports_is_enough():
+    world = World(active=False)
+    world.add_block(open_=True)
+    world.add_node("a", report=False)
+    world.add_node("b")
+    assert obstacle(world) == ""
