@@ -336,3 +336,59 @@ def test_the_check_of_a_whole_tree_agrees_with_that_of_each_inode(
         world.do(mutate.set_permission, path, 0o755)
     assert None in outcomes
     assert len(outcomes) > 10
+
+
+@pytest.mark.parametrize("leaves", ["deleted", "moved", "moved and back"])
+@pytest.mark.parametrize("after", range(1, 4))
+def test_a_directory_that_leaves_meanwhile_hides_no_closed_one(
+    new_world: Callable[[Limits], Any], leaves: str, after: int
+) -> None:
+    world = new_world(Limits(summary_step=1, block_size_min=1))
+    for path in ("/t/a/closed/x", "/t/b/closed/x", "/t/c"):
+        world.mkdir(path)
+    for row in world.ns.subtree(world.ns.lookup("/t")):
+        world.ns.set_permission(row, "alice", "staff", 0o777)
+    returns = leaves == "moved and back"
+    world.do(mutate.set_permission, "/t/b/closed" if returns else "/t/a/closed", 0o700)
+    work = look(world, world.bob)
+    for _ in range(after):
+        next(work)
+    if leaves == "deleted":
+        world.do(mutate.delete, "/t/b", True)
+    else:
+        world.do(mutate.rename_old, "/t/b", "/b")
+    if returns:
+        next(work)
+        world.do(mutate.rename_old, "/b", "/t/b")
+    with pytest.raises(AccessControl, match="closed"):
+        finished(work)
+
+
+@pytest.mark.parametrize("owner", ["carol", "dave"])
+def test_children_are_checked_again_when_a_sticky_bit_begins_to_apply(
+    wide: Any, owner: str
+) -> None:
+    wide.write("/t/9/of_hdfs")
+    wide.ns.set_permission(wide.ns.lookup("/t/9"), "bob", "guests", 0o1777)
+    work = look(wide, wide.bob)
+    for _ in range(3):
+        next(work)
+    wide.do(mutate.set_owner, "/t/9", owner, None)
+    with pytest.raises(AccessControl, match="sticky bit"):
+        finished(work)
+
+
+def test_a_check_ends_when_its_tree_is_deleted(wide: Any) -> None:
+    next(work := look(wide, wide.bob))
+    wide.do(mutate.delete, "/t", True)
+    wide.mkdir("/closed" * 30, 0o700)  # These directories may reuse the rows of the tree.
+    assert counted(work)[1] == 0
+
+
+def test_a_file_is_no_directory_in_messages_or_in_checks_of_trees(world: Any) -> None:
+    world.write("/f")
+    row = world.ns.lookup("/f")
+    assert permission.describe(world.ns, row) == "hdfs:supergroup:-rw-r--r--"
+    assert finished(
+        permission.check_subtree_in_steps(world.ns, world.bob, row, 7, ignore_empty=False)
+    )

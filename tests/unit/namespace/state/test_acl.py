@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import tracemalloc
 from collections.abc import Callable
+from random import Random
 
 import pytest
 from hypothesis import given, settings
@@ -171,3 +172,58 @@ def test_long_names_in_specs_do_not_stay_in_memory(change: acl.Change) -> None:
         assert tracemalloc.get_traced_memory()[0] < 10 << 20
     finally:
         tracemalloc.stop()
+
+
+def test_each_digit_of_a_mode_belongs_to_one_entry() -> None:
+    dice = Random(0)
+    for _ in range(60):
+        u, g, o, a, b, c, named = (dice.randrange(8) for _ in range(7))
+        sticky = dice.randrange(2)
+        mode, limited = int(f"{sticky}{u}{g}{o}", 8), int(f"{sticky}{u & a}{g & b}{o & c}", 8)
+        assert text(acl.minimal(mode)) == f"user::{u} group::{g} other::{o}"
+        for stored in ("", f"group::{named}", f"user:bob:7 group::{named} group:ops:6"):
+            full = f"user::{a} {stored} {'mask' if stored else 'group'}::{b} other::{c}"
+            default = entries(" ".join(f"default:{word}" for word in full.split()))
+            kept, own_mode = entries(stored) + default, int(f"{sticky}{a}{b}{c}", 8)
+            assert acl.split(entries(full) + default, mode) == (kept, own_mode)
+            assert acl.logical(kept, own_mode) == entries(full) + default
+            assert acl.inherit(kept, mode, is_directory=True) == (kept, limited)
+            assert acl.inherit(kept, mode, is_directory=False) == (entries(stored), limited)
+            assert acl.removed(kept, mode) == int(f"{sticky}{u}{named if stored else g}{o}", 8)
+
+
+NARROW = "user::7 user:bob:2 group::4 mask::0 other::1"
+DEFAULT = "default:user::7 default:group::1 default:group:ops:4 default:mask::0 default:other::2"
+
+
+@pytest.mark.parametrize(
+    ("change", "spec", "masks"),
+    [
+        (acl.merge, "other::1", [6, 0]),
+        (acl.merge, "default:user::7", [0, 5]),
+        (acl.merge, "user:eve:7 mask::1", [1, 0]),
+        (acl.remove, "user:bob:0", [4, 0]),
+        (acl.remove, "user:eve:0", [0, 0]),
+        (acl.remove, "default:other::0", [0, 5]),
+        (acl.replace_all, "user::7 user:eve:0 group::0 other::7", [0, 0]),
+    ],
+)
+def test_a_mask_is_computed_only_for_a_changed_scope(
+    change: acl.Change, spec: str, masks: list[int]
+) -> None:
+    after = change(entries(f"{NARROW} {DEFAULT}"), entries(spec))
+    assert [entry.permission for entry in after if entry.type == ACL_MASK] == masks
+
+
+def test_each_scope_may_be_full() -> None:
+    names = [f"user:u{number}:1" for number in range(acl.ENTRIES_MAX - 4)]
+    spec = entries(" ".join(f"{name} default:{name}" for name in names))
+    full = acl.merge(entries(MINIMAL), spec)
+    assert len(full) == 2 * acl.ENTRIES_MAX
+    with pytest.raises(AclFault, match="33 default entries"):
+        acl.merge(full, entries("default:user:more:1"))
+
+
+def test_the_text_of_an_entry_has_one_letter_for_each_bit() -> None:
+    texts = [acl.entry_text(AclEntry(ACL_MASK, ACL_ACCESS, bits))[-3:] for bits in range(8)]
+    assert texts == ["---", "--x", "-w-", "-wx", "r--", "r-x", "rw-", "rwx"]
