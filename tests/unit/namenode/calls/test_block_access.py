@@ -9,10 +9,12 @@ from typing import Any
 
 import pytest
 
-from hdfsd.base.errors import AccessControl
-from hdfsd.base.ids import Block
+from hdfsd.base.errors import AccessControl, FileNotFound
+from hdfsd.base.ids import Block, InodeId
+from hdfsd.namenode.calls import block_access
 from hdfsd.namenode.calls.block_access import BlockAccess
 from hdfsd.namenode.services.namenode import PeerService
+from hdfsd.namespace.checks.permission import Principal
 from hdfsd.security.tokens.block_keys import DataNodeKeys
 from hdfsd.security.tokens.block_tokens import AccessMode, BlockTokenIdentifier
 from hdfsd.sim.ports.randomness import SimDice
@@ -255,3 +257,45 @@ def test_data_encryption_keys_exist_only_for_encrypted_transfers() -> None:
     key = rig.ask("get_data_encryption_key", request).dataEncryptionKey
     now_ms = rig.clock.wall_ms()
     assert rig.keys.encryption_key(POOL, key.keyId, key.nonce, now_ms=now_ms) == key.encryptionKey
+
+
+def test_a_readers_token_has_its_full_lifetime_less_a_moment() -> None:
+    rig = Rig()
+    access, lifetime_ms = rig.context.block_access, rig.settings.block_tokens.token_lifetime_ms
+    assert access is not None
+    for step_ms in (*[17] * 8, -500):
+        rig.clock.ms += step_ms
+        blocks = [hdfs.LocatedBlockProto(b={"poolId": POOL, "blockId": n}) for n in (8, 7, 7, 9)]
+        access.allow_reading(blocks, "alice")
+        (issued_ms,) = {rig.rights(block, READ).expiry_ms - lifetime_ms for block in blocks}
+        assert 0 <= rig.clock.wall_ms() - issued_ms < block_access.TEMPLATE_MS
+        assert issued_ms % block_access.TEMPLATE_MS == 0
+
+
+def test_only_the_newer_writers_keep_their_right_when_there_are_too_many(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(block_access, "WRITERS_MAX", 6)
+    rig = Rig()
+    rig.begin("/f", "c", 0o666)
+    access, file_id = rig.context.block_access, InodeId(rig.state.namespace.last_inode_id)
+    assert access is not None
+    for user in "adefgh":
+        access.require_writer(Principal(user), file_id, "lease")
+    rig.chmod("/f", 0o444)
+    for user in "efgh":
+        access.require_writer(Principal(user), file_id, "lease")
+    for user in "ad":
+        with pytest.raises(AccessControl):
+            access.require_writer(Principal(user), file_id, "lease")
+    with pytest.raises(FileNotFound):
+        access.require_writer(Principal("c"), InodeId(file_id + 1), "lease")
+
+
+def test_only_the_last_of_several_blocks_gets_a_token_for_a_copy() -> None:
+    rig = Rig()
+    last = rig.write("/f", blocks=3)
+    rig.ask("append", c.AppendRequestProto(src="/f", clientName="alice"))
+    rig.rights(rig.ask("get_additional_datanode", additional("/f", "alice", last)).block, COPY)
+    with pytest.raises(AccessControl, match="is not the last block"):
+        rig.ask("get_additional_datanode", additional("/f", "alice", rig.write("/newer")))

@@ -21,6 +21,7 @@ from hdfsd.wire.messages import security
 from tests.support.fakes.audit_output import RecordedAudit
 from tests.support.fakes.kerberos import FakeLogin
 from tests.support.fakes.small_namenode import HandlerRig, LivingNameNode, call, on_virtual_time
+from tests.support.sizes import SetSizes
 
 KEYS = {
     "dfs.namenode.delegation.token.always-use": "true",
@@ -164,5 +165,47 @@ def test_only_an_active_namenode_rolls_keys_and_removes_expired_tokens() -> None
         assert made.content is not None
         removal = ops.CancelDelegationTokenOp(parse_identifier(forgotten.identifier))
         assert [op for op, _ in made.content.ops()].count(removal) == 1
+
+    on_virtual_time(story, ha=True, **KEYS)
+
+
+def test_each_cancellation_waits_for_its_own_edit(rig: Rig) -> None:
+    tokens = [rig.token() for _ in range(4)]
+    for token in tokens:
+        rig.tokens.cancel(YARN, from_proto(token))
+    rig.log.durable_txid = rig.log.last_txid - 2  # type: ignore[attr-defined]
+    for token, error in zip(tokens, [InvalidToken] * 2 + [RetriableError] * 2, strict=True):
+        with pytest.raises(error):
+            rig.tokens.owner_of(token.identifier)
+
+
+def test_a_removal_in_steps_spares_tokens_that_change_meanwhile(set_sizes: SetSizes) -> None:
+    set_sizes(expired_tokens_step=1)
+    rig = Rig()
+    _, renewed, cancelled, _ = (from_proto(rig.token()) for _ in range(4))
+    rig.clock.ms += 3001
+    next(steps := rig.tokens.remove_expired())
+    rig.tokens.renew(YARN, renewed)
+    rig.tokens.cancel(YARN, cancelled)
+    list(steps)
+    assert list(rig.state.namespace.retained.delegation_tokens) == [2]
+    assert sum(isinstance(op, ops.CancelDelegationTokenOp) for op in rig.log.ops()) == 3
+    counts = rig.state.edit_counts
+    assert (counts.tokens_issued, counts.tokens_renewed, counts.tokens_cancelled) == (4, 1, 1)
+
+
+def test_the_upkeep_searches_once_in_each_interval_of_renewal() -> None:
+    async def story(made: LivingNameNode) -> None:
+        tokens = DelegationTokens(made.context, made.settings.delegation_tokens, FakeLogin())
+        await made.lifecycle.start()
+        await made.lifecycle.become_active()
+        upkeep, counts = asyncio.create_task(tokens.run()), []
+        await asyncio.sleep(0.5)
+        for _ in range(11):
+            tokens.issue(ALICE, "yarn")
+            counts.append(len(made.state.namespace.retained.delegation_tokens))
+            await asyncio.sleep(1)
+        upkeep.cancel()
+        assert counts == [1, 2, 3, 4, 4, 5, 6, 4, 5, 6, 4]
 
     on_virtual_time(story, ha=True, **KEYS)

@@ -5,15 +5,24 @@ from __future__ import annotations
 import hmac
 import random
 from dataclasses import replace
+from itertools import pairwise
 from typing import Any
 
 import pytest
 
+from hdfsd.base import native
 from hdfsd.base.errors import InvalidEncryptionKey, InvalidToken
 from hdfsd.base.tokens import Token
 from hdfsd.config.protection.block_tokens import BlockTokenSettings
 from hdfsd.config.protection.token_signing import TokenSigning
-from hdfsd.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids, no_keys
+from hdfsd.security.tokens.block_keys import (
+    DataNodeKeys,
+    KeysByPool,
+    NameNodeKeys,
+    check_rights,
+    key_ids,
+    no_keys,
+)
 from hdfsd.security.tokens.block_tokens import AccessMode, BlockTokenIdentifier
 from hdfsd.wire.messages import hdfs
 
@@ -169,3 +178,85 @@ def test_another_algorithm_must_be_set_on_both_sides() -> None:
     alike.check_access(signed, BLOCK, READ, now_ms=NOW)
     with pytest.raises(InvalidToken, match=r"key-generator\.algorithm must be the same"):
         datanode(signing).check_access(signed, BLOCK, READ, now_ms=NOW)
+
+
+@pytest.mark.parametrize("count", [1, 2, 3, 7])
+def test_the_namenodes_divide_javas_positive_ints_among_them(count: int) -> None:
+    parts = [key_ids(index, count) for index in range(count)]
+    assert (parts[0].start, {len(part) for part in parts}) == (0, {0x7FFFFFFF // count})
+    assert all(left.stop == right.start for left, right in pairwise(parts))
+
+
+def test_both_halves_of_the_check_refuse_an_expired_token() -> None:
+    """A SASL handshake and the requests that follow it call the halves separately."""
+    issuer, issued_ms = namenode(), NOW + 255
+    keys, signed = KeysByPool({"BP": datanode(issuer)}.__getitem__), token(issuer, issued_ms)
+    content, _ = keys.verify(signed.identifier, now_ms=issued_ms + LIFETIME)
+    assert (
+        issuer.signer("BP").encryption_key(RANDOM, now_ms=issued_ms).expiryDate == content.expiry_ms
+    )
+    with pytest.raises(InvalidToken, match="is expired"):
+        keys.verify(signed.identifier, now_ms=issued_ms + LIFETIME + 1)
+    with pytest.raises(InvalidToken, match="is expired"):
+        check_rights(content, BLOCK, READ, now_ms=issued_ms + LIFETIME + 1)
+
+
+@pytest.mark.parametrize(
+    ("pool", "block_id", "storages"),
+    [("BP", 6, "b"), ("A", 7, "b"), ("BP", 7, "a"), ("BP", 7, "bb")],
+)
+def test_a_token_is_not_valid_for_its_neighbours(pool: str, block_id: int, storages: str) -> None:
+    issuer, block = namenode(), hdfs.ExtendedBlockProto(poolId=pool, blockId=block_id)
+    signed = token(issuer, storage_ids=["b", "c"])
+    with pytest.raises(InvalidToken, match=r"doesn't apply|not valid for access"):
+        datanode(issuer).check_access(signed, block, READ, now_ms=NOW, storage_ids=list(storages))
+
+
+@pytest.mark.parametrize("shift_ms", [INTERVAL + 23, -INTERVAL - 23, 3 * NOW])
+def test_keys_roll_when_the_clock_jumps_either_way(shift_ms: int) -> None:
+    issuer, now_ms = namenode(), NOW + shift_ms
+
+    def intervals_left(now_ms: int) -> list[float]:
+        return [
+            (key.expiryDate - now_ms - LIFETIME) / INTERVAL for key in issuer.exported().allKeys
+        ]
+
+    assert intervals_left(NOW) == [2, 3]
+    assert issuer.roll_if_due(now_ms)
+    assert not any(issuer.roll_if_due(now_ms + ms) for ms in (1 - INTERVAL, 0, INTERVAL - 1))
+    assert intervals_left(now_ms) == [1, 2, 3]
+    assert issuer.roll_if_due(now_ms + INTERVAL + LIFETIME)
+    assert len(issuer.exported().allKeys) == 4, "a key is kept in its last millisecond"
+
+
+def test_a_key_encrypts_until_its_expiry_and_only_with_a_whole_nonce() -> None:
+    issuer = namenode()
+    keys, key = datanode(issuer), issuer.current
+    keys.merge("nn1", "BP", namenode(1).exported(), now_ms=key.expiry_ms)
+    assert keys.encryption_key("BP", key.key_id, bytes(8), now_ms=key.expiry_ms)
+    with pytest.raises(InvalidEncryptionKey, match="has 7 bytes"):
+        keys.encryption_key("BP", key.key_id, bytes(7), now_ms=NOW)
+
+
+def test_a_datanode_signs_with_the_newest_keys_until_it_knows_the_active_namenode() -> None:
+    three = [namenode(), namenode(1), namenode()]
+    keys = datanode(*three)
+    keys.merge("nn1", "BP", three[1].exported(), now_ms=NOW)
+    for active, index in ((None, 1), ("nn0", 0), ("nn2", 2)):
+        keys.active = active
+        assert keys.signer().key == three[index].current
+
+
+@pytest.mark.parametrize("digest", ["md5", "sha1", "sha256"])
+def test_the_extension_gets_only_keys_of_its_own_algorithm(digest: str) -> None:
+    settings = replace(SETTINGS, signing=TokenSigning(digest, 64))
+    keys = DataNodeKeys(settings)
+    keys.merge("nn", "BP", namenode(settings=settings).exported(), now_ms=NOW)
+    assert (keys.checks is not None) == (native.AVAILABLE and digest == "sha1")
+
+
+def test_a_datanode_without_tokens_serves_but_signs_nothing() -> None:
+    keys = DataNodeKeys.without_tokens()
+    assert (keys.is_ready, keys.required) == (True, False)
+    with pytest.raises(InvalidToken, match="No NameNode has sent block keys"):
+        keys.signer()

@@ -10,7 +10,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from hdfsd.base.errors import InvalidToken
-from hdfsd.security.tokens.block_tokens import AccessMode, BlockTokenIdentifier
+from hdfsd.base.tokens import Token
+from hdfsd.security.tokens.block_tokens import (
+    IDENTIFIER_BYTES_MAX,
+    KIND,
+    AccessMode,
+    BlockTokenIdentifier,
+    token_of,
+)
+from hdfsd.security.tokens.encoding import to_proto
 
 CONTENT = BlockTokenIdentifier(
     1_700_000_000_000, 300, "al", "BP", 1_073_741_825, (AccessMode.WRITE,), (1, 2), ("a", "b")
@@ -70,3 +78,37 @@ def test_the_description_is_hadoops() -> None:
         r"block_token_identifier (expiryDate=1700000000000, keyId=300, userId=a\nl, blockPoolId=BP,"
         " blockId=1073741825, access modes=[WRITE], storageTypes= [DISK, SSD], storageIds= [a, b])"
     )
+
+
+@pytest.mark.parametrize("mode", AccessMode)
+def test_identifiers_of_each_mode_and_many_sizes_are_read_back(mode: AccessMode) -> None:
+    for size in (*range(9), 300):
+        content = replace(CONTENT, user="u" * size, modes=(mode,), storage_ids=("s",) * size)
+        for data in (content.encode(), content.encode(protobuf=True)):
+            assert BlockTokenIdentifier.decode(data) == content
+
+
+def test_the_limits_of_the_legacy_encoding() -> None:
+    assert BlockTokenIdentifier.decode(LEGACY.ljust(IDENTIFIER_BYTES_MAX)) == CONTENT
+    assert BlockTokenIdentifier.decode(replace(CONTENT, expiry_ms=0).encode()).user == "al"
+    # A negative count must not pass for an empty list, which would allow all storages.
+    for field, negative in (
+        (b"\x02\x04DISK\x03SSD", b"\xff"),
+        (b"\0\0\0\x02al", b"\xff\xff\xff\xfe"),
+    ):
+        with pytest.raises(InvalidToken):
+            BlockTokenIdentifier.decode(LEGACY.replace(field, negative))
+
+
+def test_an_empty_identifier_means_no_token() -> None:
+    token = Token(LEGACY, b"password", KIND)
+    assert (token_of(to_proto(token)), token_of(to_proto(Token(b"", b"")))) == (token, None)
+
+
+def test_only_short_lists_of_storages_stay_in_memory() -> None:
+    """Tokens are decoded before their passwords are checked, so long ones must not fill a cache."""
+    for user_bytes in (1, 700):
+        for id_bytes in (1, 480, 500, 5000):
+            data = replace(CONTENT, user="u" * user_bytes, storage_ids=("s" * id_bytes,)).encode()
+            first, second = (BlockTokenIdentifier.decode(data).storage_ids for _ in range(2))
+            assert (first is second) == (id_bytes < 500)

@@ -7,13 +7,16 @@ from dataclasses import replace
 import pytest
 
 from hdfsd.base.errors import AccessControl, IllegalArgument, InvalidToken
-from hdfsd.base.tokens import Token
+from hdfsd.base.tokens import DelegationKey, Token
 from hdfsd.security.tokens.delegation import (
     DAY_MS,
+    NAME_BYTES_MAX,
     RECENT_KEYS,
     SCAN_INTERVAL_MS,
+    DelegationState,
     MemoryIssuer,
     TokenLifetimes,
+    TokenRules,
 )
 from hdfsd.security.tokens.encoding import parse_identifier, write_identifier
 
@@ -160,3 +163,74 @@ def test_key_ids_wrap_and_the_newest_keys_stay() -> None:
     for now_ms in range(0, 20 * 10**9, 10**9):
         assert issuer.verify(issuer.issue("ann", "", now_ms), now_ms)
     assert list(issuer.state.delegation_keys) == list(range(-(2**31) + 4, -(2**31) + 12))
+
+
+@pytest.mark.parametrize("stranger", ["adam", "zoe"])
+def test_a_stranger_neither_renews_nor_cancels_nor_owns(
+    issuer: MemoryIssuer, token: Token, stranger: str
+) -> None:
+    with pytest.raises(AccessControl, match="non-matching renewer"):
+        issuer.renew(token, stranger, 0)
+    with pytest.raises(AccessControl, match="not authorized"):
+        issuer.cancel(token, stranger, stranger)
+    with pytest.raises(InvalidToken, match="can't be found"):
+        issuer.verify(altered(token, owner=stranger), 0)
+
+
+def test_an_empty_name_or_key_proves_nothing(issuer: MemoryIssuer, token: Token) -> None:
+    with pytest.raises(AccessControl, match="not authorized"):
+        issuer.cancel(issuer.issue("alice", "", 0), "", "")
+    with pytest.raises(InvalidToken, match="can't be found"):
+        issuer.verify(issuer.issue("", "yarn", 0), 0)
+    issuer.state.add_key(DelegationKey(1, DAY_MS, b""))
+    with pytest.raises(InvalidToken, match="can't be found"):
+        issuer.verify(replace(token, password=hmac.digest(b"", token.identifier, "sha1")), 0)
+    assert issuer.verify(issuer.issue("n" * NAME_BYTES_MAX, "", 0), 0)
+
+
+def test_by_default_a_token_is_renewed_daily_for_a_week() -> None:
+    issuer, day_ms = MemoryIssuer("kind", TokenLifetimes(), bytes), 24 * 3600 * 1000
+    token = issuer.issue("alice", "yarn", 0)
+    days = [issuer.renew(token, "yarn", day * day_ms) / day_ms for day in range(8)]
+    assert days == [1, 2, 3, 4, 5, 6, 7, 7]
+
+
+def test_an_endless_lifetime_ends_with_javas_largest_long() -> None:
+    issuer = MemoryIssuer("kind", TokenLifetimes(max_lifetime_ms=10**30), bytes)
+    assert parse_identifier(issuer.issue("a", "", 5).identifier).max_date == 0x7FFF_FFFF_FFFF_FFFF
+
+
+def test_late_edits_do_not_set_the_counters_back(token: Token) -> None:
+    state, numbers = DelegationState(), [3, 2, 4, 12, 5, 1, 13, 7, 9, 6, 11]
+    for count, number in enumerate(numbers, 1):
+        state.add_key(DelegationKey(number, 0, b"k"))
+        state.add_token(
+            replace(parse_identifier(token.identifier), sequence_number=number, master_key_id=0), 0
+        )
+        assert state.delegation_key_id == state.next_number() - 1 == max(numbers[:count])
+        assert sorted(state.delegation_keys) == sorted(numbers[:count])[-RECENT_KEYS:]
+
+
+def test_expired_tokens_are_searched_once_in_an_interval(issuer: MemoryIssuer) -> None:
+    rules, first = TokenRules(issuer.state, LIFETIMES, "kind"), issuer.issue("a", "", 1023)
+    assert [len(rules.expired(now_ms)) for now_ms in (2022, 2023, 2024)] == [0, 0, 1]
+    for ms, refusal in ((1022, "00:00:02,023\\+0000"), (1023, "can't be found")):
+        issuer.issue("b", "", SCAN_INTERVAL_MS + ms)
+        with pytest.raises(InvalidToken, match=refusal):
+            issuer.verify(first, SCAN_INTERVAL_MS + ms)
+
+
+def test_each_issue_removes_the_same_share_of_a_backlog(
+    issuer: MemoryIssuer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hdfsd.security.tokens.delegation.REMOVALS_PER_ISSUE", 2)
+    for _ in range(7):
+        issuer.issue("alice", "", 0)
+    for left in (5, 3, 1, 0):
+        issuer.cancel(issuer.issue("bob", "", DAY_MS), "bob", "bob")
+        assert len(issuer.state.delegation_tokens) == left
+
+
+def test_one_key_signs_for_its_whole_interval(issuer: MemoryIssuer) -> None:
+    tokens = [issuer.issue("alice", "", now_ms) for now_ms in (7, 50, 107, 108)]
+    assert [parse_identifier(one.identifier).master_key_id for one in tokens] == [1, 1, 1, 2]

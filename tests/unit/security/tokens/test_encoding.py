@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from hdfsd.base.errors import InvalidToken
+from hdfsd.base.errors import InvalidToken, IOFault
 from hdfsd.base.tokens import DelegationTokenIdentifier, Token
 from hdfsd.security.tokens import encoding
 
@@ -43,4 +43,21 @@ def test_a_description_stays_on_one_line() -> None:
     assert encoding.describe_identifier(replace(IDENTIFIER, renewer="a\nb")) == (
         "owner=al, renewer=a\\nb, realUser=, issueDate=1000, maxDate=2000, sequenceNumber=7,"
         " masterKeyId=2"
+    )
+
+
+def test_url_strings_of_every_length_are_read_but_no_foreign_character() -> None:
+    for size in range(7):
+        text = encoding.to_url_string(token := replace(TOKEN, service="s" * size))
+        assert encoding.from_url_string(text) == token
+        with pytest.raises(InvalidToken):
+            encoding.from_url_string("!!!!" + text)
+
+
+def test_a_summary_has_the_full_name_if_no_rule_shortens_it() -> None:
+    def refuse(name: str) -> str:
+        raise IOFault(name)
+
+    assert (
+        encoding.summarize_identifier(IDENTIFIER, refuse, "K") == "K token 7 for al with renewer y"
     )

@@ -52,3 +52,10 @@ def test_other_content_is_refused_with_its_cause(data: bytes, cause: str) -> Non
 def test_a_huge_file_is_refused() -> None:
     with pytest.raises(InvalidToken, match="at most"):
         parse_token_file(FILES[WRITABLE] + bytes(FILE_BYTES_MAX))
+
+
+def test_every_secret_key_must_be_whole() -> None:
+    data = FILES[WRITABLE][:-1] + b"\3" + b"\1n\2xy" * 3
+    assert parse_token_file(data) == parse_token_file(data.ljust(4 * 1024 * 1024)) == TOKENS
+    with pytest.raises(InvalidToken, match="cut short"):
+        parse_token_file(data[:-1])
