@@ -1,5 +1,7 @@
 from __future__ import annotations
 
+from itertools import product
+
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.blocks.deletions import Deletions
 from hdfsd.blocks.packed_deletions import pack
@@ -84,3 +86,37 @@ def test_all_of_them_move_at_once():
     assert not deleted_replicas
     assert sorted(key for part in deletions.take_all() for key in part) == [1, 7]
     assert not len(deletions)
+
+
+def test_the_three_queues_share_each_turn():
+    """Each triple counts the single, the packed and the postponed deletions."""
+    for waiting, limit, shares in (
+        ((20, 20, 20), 13, (4, 3, 6)),
+        ((20, 20, 1), 12, (6, 5, 1)),
+        ((20, 1, 20), 12, (5, 1, 6)),
+        ((1, 20, 20), 12, (1, 5, 6)),
+        ((3, 2, 20), 12, (3, 2, 7)),
+    ):
+        deletions = of(*range(waiting[0]))
+        deletions.add_all(pack((100 + number, DELETION) for number in range(waiting[1])))
+        for number in range(waiting[2]):
+            deletions.postpone(200 + number, DELETION)
+        queues = (deletions.take_records(limit)["id"] // 100).tolist()
+        assert tuple(map(queues.count, range(3))) == shares
+        assert len(deletions) == sum(waiting) - limit
+        assert all(map(deletions.get, deletions.ids()))
+
+
+def test_an_absorbed_deletion_replaces_a_packed_one():
+    deletions, others = of(), PagedDict()
+    deletions.add_all(pack(product((1, 2), [DELETION])))
+    others[1] = newer = (100, 1002, 6)
+    deletions.absorb(others)
+    assert sorted(deletions.take(9)) == [(1, newer), (2, DELETION)]
+
+
+def test_a_report_is_awaited_for_one_stamp():
+    deletions = of()
+    deletions.await_reports(pack([(7, DELETION)]), 50)
+    assert [stamp for stamp in (1000, 1001, 1002) if deletions.awaits(7, stamp)] == [1001]
+    assert [deletions.take_overdue(ms, 9) for ms in (50, 51)] == [[], [(7, DELETION, 1)]]

@@ -6,7 +6,7 @@ from itertools import takewhile
 import numpy as np
 import pytest
 
-from hdfsd.blocks.packed_deletions import RECORD, PackedDeletions
+from hdfsd.blocks.packed_deletions import RECORD, PackedDeletions, pack
 
 IDS = [first + n**5 for first in (-(2**63), -(2**40), 2**30) for n in range(15)]
 
@@ -39,3 +39,14 @@ def test_the_queue_answers_as_a_dict_does(seed, set_sizes):
         assert (queue.ids(), len(queue)) == (list(model), len(model))
         assert queue.unit_count == len(model.keys() & IDS[:15])
         assert list(map(queue.get, IDS)) == [model.get(one, ())[1:4] or None for one in IDS]
+
+
+def test_the_lowest_ids_count_as_units_in_each_way_of_adding():
+    queue, first_other = PackedDeletions(), -0x7FFF_F000_0000_0000
+    for block_id in (first_other - 1, first_other, first_other + 1):
+        queue.add(block_id, (1, 2, 3), 0, 0)
+        assert queue.unit_count == (block_id < first_other)
+        queue.add_all(pack([(block_id, (1, 2, 3))]))
+        assert queue.unit_count == (block_id < first_other)
+        queue.discard(block_id)
+        assert queue.unit_count == 0

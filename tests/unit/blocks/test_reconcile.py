@@ -465,3 +465,34 @@ def test_the_shortcut_for_ordinary_replicas_changes_no_outcome(worlds, active):
                 random_event(world, Random(seed * 100 + step), kinds)
             assert list(knowledge(short)) == list(knowledge(long)), (seed, step)
     assert min(taken.count(True), taken.count(False)) > 50
+
+
+def test_a_deletion_on_another_volume_removes_only_the_surplus_replica(world):
+    world.add_node("a", storages=3)
+    world.received("a", what := world.add_block(replication=1), storage=1)
+    world.deleted("a", what, storage=2)
+    assert world.holders(what) == ["a"]
+    world.add_replicas("b", what)
+    assert world.commanded_deletions("a") == [what.block_id]
+    world.deleted("a", what, storage=2)
+    assert world.holders(what) == ["b"]
+
+
+def test_an_obsolete_message_holds_up_no_other(standby, set_sizes):
+    set_sizes(single_replicas_step=1)
+    standby.add_replicas("acb", ahead := standby.block(1, stamp=1002))
+    standby.storage("a").failed = True
+    steps = start_long_report(standby, "c", [standby.block(0)])
+    standby.received("b", ahead)
+    standby.add_block(1, stamp=1002)
+    list(steps)
+    assert (standby.holders(ahead), standby.storage("c").scan) == (["b"], None)
+
+
+def test_a_long_report_brings_back_no_replica_that_was_deleted_meanwhile(world, set_sizes):
+    set_sizes(single_replicas_step=1)
+    world.add_node("a")
+    steps = start_long_report(world, "a", blocks := [world.add_block(n) for n in range(3)])
+    world.deleted("a", blocks[2])
+    list(steps)
+    assert list(map(world.holders, blocks)) == [["a"], ["a"], []]

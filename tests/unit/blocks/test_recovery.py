@@ -40,3 +40,19 @@ def test_stale_nodes_take_no_part_when_two_others_are_left(world):
     assert asked() == ["a", "b", "c"]
     world.heartbeat("c")
     assert asked() == ["a", "c"]
+
+
+def test_a_dead_node_takes_part_only_if_no_other_is_left(world):
+    construction, datanodes = construction_on(world, "ab"), world.manager.datanodes
+    a, b = construction.replicas
+    b.storage.node.alive = False
+    world.now_ms += 40_000
+    assert participants([a, b], datanodes, world.now_ms) == [a]
+    assert participants([b], datanodes, world.now_ms) == [b]
+
+
+def test_a_suspected_node_leads_only_if_no_other_can(world):
+    construction = construction_on(world, "ab")
+    for suspected, leaders in (("b", "aa"), ("a", "bba")):
+        world.storage(suspected).node.suspect = True
+        assert "".join(choose_primary(construction).host for _ in leaders) == leaders

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from hdfsd.blocks.manager_parts.late_deletions import LateDeletions
+
 
 def with_lost_commands(worlds, **settings):
     """Returns a world with three surplus replicas whose DataNodes have ignored the commands."""
@@ -49,3 +51,18 @@ def test_a_replica_that_is_no_longer_surplus_is_left_alone(worlds):
     for name in "ab":
         world.deleted(name, removed)
     assert after(world, 60_000) == [late.block_id]
+
+
+@pytest.mark.parametrize(("timeout_ms", "due_ms"), [(77, 77), (0, 3_600_000), (None, 3_600_000)])
+def test_each_replica_has_its_own_time_and_the_search_pauses(worlds, set_sizes, timeout_ms, due_ms):
+    set_sizes(evaluated_blocks_step=3)
+    world = worlds(excess_timeout_ms=timeout_ms, excess_checks_max=0)
+    ledger = world.manager.redundancy
+    late = LateDeletions(world.settings, world.manager.blocks, ledger)
+    for number in range(8):
+        world.now_ms = world.manager.datanodes.now_ms = 1023 + (number > 0)
+        world.add_replicas("ab", world.add_block(number, replication=1))
+    assert len(world.commanded_deletions("a", "b")) == 8
+    for ms, at_pauses, count in ((1022, [], 0), (1023, [], 1), (1024, [4, 7], 8)):
+        assert [ledger.removals.deletion_count for _ in late.order_again(due_ms + ms)] == at_pauses
+        assert ledger.removals.deletion_count == count

@@ -149,3 +149,46 @@ def test_a_recovery_of_a_removed_block_is_not_commanded(world):
     world.manager.recoveries.start_recovery(what.block_id, 1005, world.now_ms)
     world.manager.edits.remove_blocks([what.block_id])
     assert world.heartbeat("a") == []
+
+
+def test_a_second_primary_gets_the_whole_time(world):
+    nodes(world, "ab")
+    what = open_block(world, "ab")
+    world.manager.recoveries.start_recovery(what.block_id, 1005, world.now_ms)
+    world.now_ms += 15_000
+    assert world.heartbeat("b") == []
+    world.tick(0)
+    for step_ms, may_repeat in ((world.settings.recovery_timeout_ms, False), (1, True)):
+        world.now_ms += step_ms
+        world.heartbeat("b")
+        assert world.manager.status.can_recover(what.block_id) == may_repeat
+
+
+def test_recoveries_that_have_become_impossible_hold_up_no_other(world):
+    nodes(world, "a", storages=2)
+    ids = [world.add_block(number, open_=True).block_id for number in range(3)]
+    for block_id, volume in zip(ids, (0, 1, 0), strict=True):
+        world.manager.writes.set_expected(block_id, [world.storage("a", volume)])
+        world.manager.recoveries.start_recovery(block_id, 1005, world.now_ms)
+    world.manager.edits.remove_blocks(ids[:1])
+    commands = world.heartbeat("a", failed=[1])
+    assert [one.block.b.blockId for c in commands for one in c.recoveryCmd.blocks] == ids[2:]
+
+
+def test_a_recovery_also_asks_holders_outside_the_pipeline(world):
+    world.add_replicas("ab", what := world.add_block())
+    world.manager.edits.reopen_block(what.block_id, [world.storage("a")])
+    world.manager.blocks.add_replica(world.manager.blocks.row(what.block_id), world.storage("b"))
+    world.manager.recoveries.start_recovery(what.block_id, 1005, world.now_ms)
+    world.tick(0)
+    (task,) = world.manager.recoveries.take_recoveries(world.storage("a").node)
+    assert task.storages == [world.storage("a"), world.storage("b")]
+
+
+def test_the_recovery_of_a_removed_block_gets_no_other_primary(world):
+    nodes(world, "ab")
+    what = open_block(world, "ab")
+    world.manager.recoveries.start_recovery(what.block_id, 1005, world.now_ms)
+    world.manager.edits.remove_blocks([what.block_id])
+    world.tick(13_000)
+    assert world.heartbeat("a") + world.heartbeat("b") == []

@@ -3,6 +3,8 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.blocks.placement.excess import choose_excess_replica
+from hdfsd.config.replicas.placement import PlacementPolicy
+from hdfsd.wire.messages import hdfs
 
 SILENT_MS = 4 * 3_000 + 1
 
@@ -47,3 +49,38 @@ def test_no_rack_loses_its_only_replica_to_silence(worlds):
     world.heartbeat("b")
     assert excess_replica(world, "abc") in "ab"
     assert excess_replica(world, "ac") == "c"
+
+
+@pytest.mark.parametrize(
+    ("racks", "target", "spreads", "chosen"),
+    [
+        ("1223", "d", False, "a"),
+        ("1223", "d", True, "b"),
+        ("1223", "c", False, "b"),
+        ("1222", "d", False, "b"),
+        ("1223", "a", False, "b"),
+        ("1223", "e", False, "b"),
+        ("1223", None, False, "b"),
+        ("1234", None, False, "a"),
+    ],
+)
+def test_the_source_of_a_move_loses_its_replica_only_if_the_spread_stays(
+    worlds, racks, target, spreads, chosen
+):
+    world = worlds(racks={name: f"/{rack}" for name, rack in zip("abcde", racks + "2")})
+    nodes = {name: world.add_node(name, remaining=space) for space, name in enumerate("bcdae")}
+    found = choose_excess_replica(
+        storages(world, "abcd"),
+        world.manager.datanodes,
+        nodes["a"],
+        added=nodes.get(target),
+        rules=PlacementPolicy(spreads_racks=spreads),
+    )
+    assert found.node.host == chosen
+
+
+@pytest.mark.parametrize("names", ["ab", "abc", "abcd"])
+def test_an_unwanted_storage_type_goes_before_the_source_of_a_move(world, names):
+    for name in names:
+        world.add_node(name, types=[hdfs.ARCHIVE if name == "b" else hdfs.DISK])
+    assert excess_replica(world, names, hint="a") == "b"

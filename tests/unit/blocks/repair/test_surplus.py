@@ -117,3 +117,21 @@ def test_the_usual_surplus_needs_no_single_checks_and_waits_for_heartbeats(world
     send(world, "b", [(0, world.DELETED, one, 1001) for one in ids])
     assert list(map(world.holders, blocks)) == [["a", "c"]] * 5
     assert (ledger.excess.count, ledger.needed.count) == (0, 0)
+
+
+@pytest.mark.parametrize("oddity", ["none", "stale", "silent", "type"])
+def test_a_batch_decides_every_block_whose_storages_are_plain(world, oddity):
+    blocks, places, rows = world.manager.blocks, ["ab", "cba", "abcd", "de", "ef"], []
+    for space, name in enumerate("abcdef"):
+        kind = hdfs.SSD if (name, oddity) == ("e", "type") else hdfs.DISK
+        node = world.add_node(name, remaining=(1 << 50) + space, types=[kind])
+        node.connected = not (name in "ef" and oddity == "silent")
+        world.storage(name).contents_stale = name in "ef" and oddity == "stale"
+    for number, names in enumerate(places):
+        rows.append(blocks.row(world.add_block(number, replication=1).block_id))
+        for name in names:
+            blocks.add_replica(rows[-1], world.storage(name))
+    world.manager.redundancy.removals.choose_all_excess(np.array(rows))
+    ids = {name: world.storage(name).node.invalidate.ids() for name in "abcdef"}
+    chosen = ["".join(name for name in ids if world.FIRST + n in ids[name]) for n in range(5)]
+    assert chosen == ["a", "ab", "abc", *(["d", "e"] if oddity == "none" else ["", ""])]

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from hdfsd.blocks.striped.recovery import has_no_stripe
 from hdfsd.erasure.layout import layout_of
 from tests.support.real.units import encode
 from tests.unit.blocks.striped.arrange import CELL, GROUP_ID, INODE, STAMP, Groups, kinds
@@ -107,3 +108,48 @@ def test_17358_units_that_were_never_started_count_only_until_a_recovery_fails(s
     assert not world.manager.status.is_unwritten(GROUP_ID)
     world.run(31)
     assert world.manager.status.is_unwritten(GROUP_ID) == is_dropped
+
+
+@pytest.mark.parametrize(
+    ("started", "silent", "is_dropped"),
+    [
+        ("", "ab", True),
+        ("", "abc", False),
+        ("a", "ab", True),
+        ("a", "bc", False),
+        ("ad", "bc", False),
+    ],
+)
+def test_each_silent_datanode_may_have_one_unknown_unit(started, silent, is_dropped):
+    world = abandoned(started, expected="")
+    world.down |= set(silent)
+    world.run(5)
+    assert world.manager.status.is_unwritten(GROUP_ID) == is_dropped
+
+
+def test_a_recovery_needs_no_more_than_the_data_units():
+    world = abandoned()
+    world.down |= set("bd")
+    world.run(11)
+    assert recovery_task(world).blockIndices == b"\0\2\4"
+    assert recovery_task(abandoned("ace", expected="")).blockIndices == b"\0\2\4"
+
+
+@pytest.mark.parametrize("doubt", ["silent", "outdated", "not reported"])
+def test_a_failed_recovery_drops_no_group_whose_last_unit_may_exist(doubt):
+    world = abandoned("ad")
+    recovery_task(world)
+    if doubt == "silent":
+        world.down.add("b")
+    elif doubt == "outdated":
+        world.change("f", world.RECEIVING, replace(world.unit(1), gen_stamp=STAMP - 1))
+    world.run(31)
+    if doubt == "not reported":
+        world.add_node("g", report=False)
+    assert not has_no_stripe(world.blocks, world.row, world.manager.datanodes)
+
+
+def test_one_heartbeat_vouches_for_a_volume_that_only_a_report_has_named():
+    world = abandoned("ad", expected="")
+    world.full_report("b", [], storage=1)
+    assert has_no_stripe(world.blocks, world.row, world.manager.datanodes)
