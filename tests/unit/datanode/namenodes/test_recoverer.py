@@ -11,7 +11,8 @@ from hdfsd.base.errors import ConnectFailed
 from hdfsd.base.ids import GenStamp
 from hdfsd.datanode.namenodes import recoverer
 from hdfsd.datanode.namenodes.messages import extended_block_message
-from hdfsd.wire.messages import hdfs_server
+from hdfsd.wire.messages import hdfs_server, inter_datanode
+from hdfsd.wire.own_fields import numbers_of
 from tests.support.fakes.stored_group import Store, StoredGroup, store
 from tests.support.fakes.token_cluster import POOL
 
@@ -91,3 +92,19 @@ def test_a_group_without_a_whole_stripe_is_deleted_once_that_is_certain(store: S
     group.block = current
     commit = recover(group, range(5), range(5))
     assert (commit.newLength, commit.deleteBlock) == (0, True)
+
+
+def test_indices_that_do_not_fit_delete_no_group(store: Store) -> None:
+    group = abandoned(store)
+    for indices in ([0, 1, 2], [0, 1, 2, 5], [0, 1, 2, 6]):
+        assert recover(group, range(4), indices) is None
+
+
+def test_a_datanode_says_whether_it_has_a_verified_replica(store: Store) -> None:
+    group, request = abandoned(store, 100), inter_datanode.InitReplicaRecoveryRequestProto()
+    request.block.block.b.CopyFrom(extended_block_message(replace(group.block, num_bytes=0), POOL))
+    request.block.newGenStamp = 1005
+    found, missing = (
+        asyncio.run(recoverer.init_replica_recovery(one.store, request)) for one in group.nodes[:2]
+    )
+    assert (numbers_of(found, recoverer.VERIFIED_FIELDS), missing.replicaFound) == ([1], False)

@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import itertools
+from dataclasses import replace
 from functools import partial
 
 import pytest
@@ -186,3 +187,71 @@ def test_a_damaged_replica_does_not_keep_a_block_without_synced_bytes_open() -> 
     for answers, failed in ((empty[:1], 2), (replicas((S.RWR, 0)), 1), ([], 1)):
         with pytest.raises(IOFault, match="No data was found"):
             of_three(answers, failed=failed, damaged=1)
+
+
+def test_each_kind_of_failure_is_awaited_until_enough_empty_replicas_are_verified() -> None:
+    for witnesses, absent, unreadable, damaged in itertools.product(range(4), repeat=4):
+        empty = [ReplicaRecoveryInfo(node, S.RWR, 0, GS, node > 0) for node in range(witnesses + 1)]
+        failed = absent + unreadable + damaged
+        attempt = partial(decide, node_count=failed + len(empty), failed=failed, gen_stamp=GS)
+        attempt = partial(attempt, truncate_to=None, absent=absent, damaged=damaged)
+        if absent or (unreadable and witnesses < 2) or (damaged and not witnesses):
+            with pytest.raises(IOFault, match="No data was found"):
+                attempt(empty)
+        else:
+            assert attempt(empty).delete
+        assert attempt([*empty[1:], *replicas((S.RBW, 0))]).delete
+
+
+@pytest.mark.parametrize("count", [2, 4, 5])
+def test_a_lone_replica_waits_only_after_a_restart_in_any_pipeline(count: int) -> None:
+    alone = partial(decide, node_count=count, failed=count - 1, gen_stamp=GS, truncate_to=None)
+    for state, absent in ((S.FINALIZED, 1), (S.RWR, 0)):
+        assert alone(replicas((state, 1)), absent=absent).length == 1
+    with pytest.raises(IOFault, match="waiting for 1 more"):
+        alone(replicas((S.RWR, 1)), absent=1)
+    with pytest.raises(IOFault, match="No data was found"):
+        alone([ReplicaRecoveryInfo(0, S.RWR, 0, GS, is_verified=True)])
+
+
+@pytest.mark.parametrize("state", [S.RWR, S.FINALIZED])
+def test_all_replicas_of_the_greatest_length_take_part(state: ReplicaState) -> None:
+    rows = [
+        ReplicaRecoveryInfo(node, state, 1000 + more, GenStamp(GS + 1), is_verified=True)
+        for node, more in enumerate((0, 1, 1))
+    ]
+    assert (decision(rows).nodes, decision(rows).length) == ((1, 2), 1001)
+    rows[1:] = [replace(one, is_verified=False) for one in rows[1:]]
+    assert decision(rows).length == (1000 if state is S.RWR else 1001)
+
+
+def test_a_newer_stamp_does_not_shorten_unfinished_replicas() -> None:
+    newer = ReplicaRecoveryInfo(1, S.RWR, 5, GenStamp(GS + 1))
+    assert decision([*replicas((S.RWR, 9)), newer]).length == 9
+
+
+@pytest.mark.parametrize(("data", "parity"), [(2, 2), (4, 1)])
+def test_a_group_keeps_exactly_the_stripes_that_are_readable_and_proven(
+    data: int, parity: int
+) -> None:
+    """An outdated unit, or one without bytes, has the length 0 in this model."""
+    layout, indices = Layout("rs", data, parity, 300), range(data + parity)
+    for lengths in itertools.product((0, 1, 300, 301, 600), repeat=len(indices)):
+        units = [
+            ReplicaRecoveryInfo(at, S.RBW, size or 900, GenStamp(GS + at if size else GS - 1))
+            for at, size in enumerate(lengths)
+        ]
+        nodes, length = (), 0
+        for end in (300, 600):
+            holders = tuple(at for at in indices if lengths[at] >= end)
+            if len(holders) >= data and (data - 1 in holders or max(lengths) > end):
+                nodes, length = holders, data * end
+        found = decide_striped(layout, indices, units, silent=(), gen_stamp=GS)
+        assert (found.nodes, found.length) == (nodes, length), lengths
+
+
+def test_a_group_is_deleted_only_if_silent_units_could_not_complete_a_stripe() -> None:
+    for lengths, silent in (([11, 25], "2"), ([10, 10], "234"), ([10, 10, 0], "3")):
+        with pytest.raises(IOFault, match="3 units are needed"):
+            striped(lengths, silent=silent)
+    assert striped([10, 10], indices="012") == ((), 0)

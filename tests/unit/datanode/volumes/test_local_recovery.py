@@ -155,3 +155,12 @@ def test_two_copies_are_ranked_by_their_verified_lengths(lab: Any, torn: int) ->
         (rbw / f"blk_{ID}_1001.meta").write_bytes(CRC.meta_header() + CRC.crcs(data))
     make_hole(node.files(f"current/rbw/blk_{ID}")[torn])
     assert recover(lab.restart(node), lab.block(), 1003).on_disk == 3000
+
+
+def test_a_replica_offers_no_more_than_it_has_received(lab: Any) -> None:
+    lab.write([node := lab.start()], lab.block(), DATA[:1024])
+    data, meta = files_of(node)
+    data.write_bytes(DATA[:2048])
+    meta.write_bytes(CRC.meta_header() + CRC.crcs(DATA[:2048]))
+    offered = recover(node, lab.block(), 1003)
+    assert (offered.original, offered.on_disk) == (ReplicaState.FINALIZED, 1024)

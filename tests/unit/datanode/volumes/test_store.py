@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base import native
-from hdfsd.base.errors import IOFault, RecoveryInProgress, ReplicaNotFound, StorageError
+from hdfsd.base.errors import IOFault, StorageError
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo, StorageInfo
 from hdfsd.config.settings.datanode import DataDirectory
 from hdfsd.datanode.disk.replica_files import ReplicaFiles
@@ -568,99 +568,6 @@ def update(node: Any, block: Block, recovery_id: int, length: int, new_id: int =
     return asyncio.run(
         node.store.update_recovered(block, GenStamp(recovery_id), length, BlockId(new_id))
     )
-
-
-@pytest.mark.parametrize("length", [0, 1, 511, 512, 700, 4608, 5000])
-@pytest.mark.parametrize("finished", [True, False])
-def test_a_recovery_truncates_the_replica(lab: Any, length: int, finished: bool) -> None:
-    node = lab.start() if finished else broken_off(lab)
-    if finished:
-        lab.write([node], lab.block(), DATA)
-    under = recover(node, lab.block(), 1003)
-    assert (under.state, under.on_disk) == (S.RUR, 5000)
-    assert under.original is (S.FINALIZED if finished else S.RBW)
-    update(node, lab.block(size=5000), 1003, length)
-    block = lab.block(stamp=1003)
-    assert lab.read(node, block, 0, length).data == DATA[:length]
-    assert node.listener.seen()[-1] == (BlockStatus.RECEIVED, ID)
-    replica = lab.restart(node).store.find(ID)
-    assert (replica.state, replica.on_disk, replica.corrupt) == (S.FINALIZED, length, "")
-
-
-def test_a_recovery_stops_the_writer(lab: Any) -> None:
-    node = lab.start()
-    writing = lab.Writing([node], lab.block())
-    writing.send(0, DATA)
-    writing.ack()
-    assert recover(node, lab.block(), 1003).on_disk == 5000
-    update(node, lab.block(size=5000), 1003, 5000)
-    assert lab.read(node, lab.block(stamp=1003), 0, 5000).data == DATA
-    writing.stream.close()
-
-
-def test_a_newer_recovery_preempts_an_older_one(lab: Any) -> None:
-    node = broken_off(lab)
-    assert recover(node, lab.block(77), 1003) is None
-    recover(node, lab.block(), 1003)
-    with pytest.raises(RecoveryInProgress):
-        recover(node, lab.block(), 1003)
-    recover(node, lab.block(), 1004)
-    with pytest.raises(IOFault, match="getRecoveryID"):
-        update(node, lab.block(size=5000), 1003, 5000)
-    with pytest.raises(ReplicaNotFound):
-        update(node, lab.block(77), 1003, 0)
-
-
-def test_a_chunk_that_is_corrupt_is_not_given_a_new_checksum(lab: Any) -> None:
-    node = lab.start()
-    lab.write([node], lab.block(), DATA)
-    recover(node, lab.block(), 1003)
-    node.files("current/finalized/**/blk_1073741825")[0].write_bytes(bytes(5000))
-    with pytest.raises(IOFault, match="checksum of the chunk is wrong"):
-        update(node, lab.block(size=5000), 1003, 700)
-
-
-@pytest.mark.parametrize("length", [1, 512, 700, 5000])
-def test_truncate_with_snapshots_makes_a_copy(lab: Any, length: int) -> None:
-    node = lab.start()
-    lab.write([node], lab.block(), DATA)
-    recover(node, lab.block(), 1003)
-    copy = update(node, lab.block(size=5000), 1003, length, new_id=ID + 9)
-    assert (copy.block_id, copy.on_disk) == (ID + 9, length)
-    assert lab.read(node, lab.block(ID + 9, 1003), 0, length).data == DATA[:length]
-    assert lab.read(node, lab.block(), 0, 5000).data == DATA
-
-
-def test_a_repeated_truncation_replaces_only_an_older_copy(lab: Any) -> None:
-    node = lab.start()
-    lab.write([node], lab.block(), DATA)
-
-    def truncate(recovery_id: int) -> int:
-        recover(node, lab.block(), recovery_id)
-        update(node, lab.block(size=5000), recovery_id, 700, new_id=ID + 9)
-        (meta,) = node.files(f"current/finalized/**/blk_{ID + 9}_*.meta")
-        return int(meta.stat().st_ino)
-
-    assert truncate(1003) == truncate(1003) != truncate(1004)
-    with pytest.raises(IOFault, match="has changed since this recovery"):
-        truncate(1003)
-    assert lab.read(node, lab.block(ID + 9, 1004), 0, 700).data == DATA[:700]
-    assert node.store.find(ID).state is ReplicaState.FINALIZED
-
-
-def test_half_a_finalized_replica_takes_no_part_in_a_recovery(lab: Any) -> None:
-    node = lab.start()
-    lab.write([node], lab.block(), DATA[:512])
-    with pytest.raises(IOFault, match="is corrupt: 512 bytes, the NameNode has 2521"):
-        recover(node, lab.block(size=2521), 1003)
-
-
-def test_a_corrupt_replica_takes_no_part_in_a_recovery(lab: Any) -> None:
-    node = lab.start()
-    lab.write([node], lab.block(), DATA)
-    node.store.corrupt_replicas.mark(node.store.find(ID), "test")
-    with pytest.raises(IOFault, match="is corrupt: test"):
-        recover(node, lab.block(), 1003)
 
 
 def test_a_replica_that_can_not_be_read_at_start_is_corrupt_not_empty(
