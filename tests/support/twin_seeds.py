@@ -174,14 +174,15 @@ def comparable(
         nodes = [twin.state.blocks.datanodes.get(node.id.datanodeUuid) for node in block.locs]
         if not appended:  # The pipeline of an append is not sorted by distance.
             replicas.append([twin.state.blocks.locations.distance(node, address) for node in nodes])
-        replicas.append(dict(zip(block.storageIDs, map(str, block.locs), strict=True)))
+        columns = (block.storageIDs, map(str, block.locs), block.isCached, block.storageTypes)
+        replicas.append(sorted(zip(*columns, strict=True)))
         if block.blockIndices:
             units = zip(block.blockIndices, map(str, block.blockTokens), strict=True)
             replicas.append(sorted(zip(block.storageIDs, units, strict=True)))
             del block.blockTokens[:]
             block.ClearField("blockIndices")
         if block.locs:
-            del block.locs[:], block.storageIDs[:]
+            del block.locs[:], block.storageIDs[:], block.isCached[:], block.storageTypes[:]
     return reply._replace(payload=(response, replicas))
 
 
