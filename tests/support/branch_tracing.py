@@ -28,17 +28,20 @@ class BranchTracer:
         self._places = (*places, *{code.co_filename for code in self._steps})
         self._finished: set[CodeType] = set()
         """The functions whose conditions have all gone both ways. Tracing them would cost time."""
+        self.first_raiser: CodeType | None = None
+        """The first followed function that has met an exception in the latest `with` block."""
 
     @contextmanager
-    def tracing(self, *, jumps: bool) -> Iterator[set[CodeType]]:
-        """Yields a set that gets the functions that are called inside the `with` block."""
-        called: set[CodeType] = set()
+    def tracing(self, *, jumps: bool) -> Iterator[dict[CodeType, int]]:
+        """Yields a dictionary that counts the calls of each function inside the `with` block."""
+        called: dict[CodeType, int] = defaultdict(int)
+        self.first_raiser = None
 
         def on_call(frame: FrameType, *_: object) -> Any:
             code = frame.f_code
             if not code.co_filename.startswith(self._places):
                 return None
-            called.add(code)
+            called[code] += 1
             is_followed = jumps and code in self._steps and code not in self._finished
             return self._follow(frame) if is_followed else None
 
@@ -58,6 +61,8 @@ class BranchTracer:
             if event == "opcode":
                 steps.add((last, frame.f_lasti))
                 last = frame.f_lasti
+            elif event == "exception" and self.first_raiser is None:
+                self.first_raiser = frame.f_code
             return on_event
 
         frame.f_trace_lines, frame.f_trace_opcodes = False, True

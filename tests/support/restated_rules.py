@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib
 import linecache
 from collections.abc import Callable, Collection, Iterator, Mapping
+from functools import cache
 from pathlib import Path
 from types import CodeType
 
@@ -18,11 +19,26 @@ AREAS = {
     "image.columns": ("image.columns.",),
     "image.usage": ("image.usage.",),
     "namespace": ("namespace.",),
+    "tokens": ("datanode::token_checks::", "datanode::write_requests::is_allowed"),
+    "writes": (
+        "datanode::write_requests::parse",
+        "datanode::pipeline_reply::",
+        "datanode::relay::",
+        "datanode::packet_writer::",
+    ),
+    "reads": ("datanode::read_runs::", "datanode::replica_reads::"),
+    "directories": ("datanode::replica_lists::",),
+    "packets": ("crate::read_packets::", "crate::packets::"),
+    "journal": ("crate::journal::", "crate::frames::", "journal."),
+    "requests": ("rpc::requests::",),
+    "replies": ("rpc::client::",),
+    "privacy": ("rpc::privacy::", "rpc::private_frames::"),
 }
-"""How the names of twins begin, for each comparison of batches. The comparison of calls has the
-area "extension", with all other twins in Rust."""
+"""How the names of twins begin, for each comparison. The comparison of a NameNode's calls has the
+area "extension", with all other twins in native/src/namenode."""
 
 
+@cache
 def all_marks() -> Mapping[Callable[..., object], tuple[str, ...]]:
     """Imports every module that has a mark, and returns the twins of each marked function."""
     for path in SOURCES.rglob("*.py"):
@@ -34,7 +50,7 @@ def all_marks() -> Mapping[Callable[..., object], tuple[str, ...]]:
 
 def area_of(twin: str) -> str:
     areas = [area for area, beginnings in AREAS.items() if twin.startswith(beginnings)]
-    assert areas or "::" in twin, f"no comparison covers {twin}: add it to AREAS"
+    assert areas or twin.count("::") == 1, f"no comparison covers {twin}: add it to AREAS"
     return areas[0] if areas else "extension"
 
 
@@ -67,7 +83,7 @@ def one_sided(
             text = linecache.getline(code.co_filename, line).strip()
             if text not in exempt and f"{code.co_name}: {text}" not in exempt:
                 yield (
-                    f"{Path(code.co_filename).name}:{line}: the random comparison does not take"
+                    f"{Path(code.co_filename).name}:{line}: the comparison does not take"
                     f" both ways of `{text}` in {code.co_qualname}. Its twin is {twin}: add the"
                     " rule there or make the twin decline, and add the case to the comparison"
                 )
@@ -85,7 +101,7 @@ def unreached(
     for seed in range(seeds_max):
         with tracer.tracing(jumps=True) as called:
             compare(seed)
-        uncalled -= called
+        uncalled -= called.keys()
         findings = [
             *(f"{code.co_qualname} is never compared with {twins[code]}" for code in uncalled),
             *one_sided(tracer, twins, exempt),

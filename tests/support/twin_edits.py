@@ -29,6 +29,24 @@ def compare_edits(seed: int) -> None:
     assert not (found := twin_seeds.differing(rust, python)), found
 
 
+def compare_shortened_file(seed: int) -> None:
+    """Closes a file with a shorter last block than it had, which few random edits do. With
+    an odd seed, a snapshot has the longer block."""
+    long, short = ((Block(FIRST_BLOCK_ID + 1, length, 1001),) for length in (10, 3))
+    snapshot = (ops.AllowSnapshotOp("/d"), ops.CreateSnapshotOp("/d", "s", 9))
+    edits = (
+        ops.MkdirOp(20_000, "/d", 5, 5, OWNER),
+        ops.AddOp(20_001, "/d/f", 3, 5, 5, 10, long, OWNER, (), (), "c", "m", False, 0, 0),
+        *(snapshot if seed % 2 else ()),
+        ops.SetPermissionsOp("/d/f", 0o700),  # The snapshot gets its copy of the file here.
+        ops.CloseOp(0, "/d/f", 3, 6, 6, 10, short, OWNER),
+    )
+    rust, python = twins = [ServedNameNode(extension=each, active=False) for each in (True, False)]
+    for op in edits:
+        assert [_refusal(twin, op) for twin in twins] == [None, None]
+    assert not (found := twin_seeds.differing(rust, python)), found
+
+
 def _refusal(standby: ServedNameNode, op: ops.EditOp) -> str | None:
     frame = codec.encode(op, standby.state.applied_txid + 1)
     try:

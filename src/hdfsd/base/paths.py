@@ -5,6 +5,8 @@ Paths are `str`; names inside the tree are their UTF-8 bytes.
 
 from __future__ import annotations
 
+from hdfsd.base.twins import restated_in
+
 PATH_LENGTH_MAX = 8000
 """The limit for the length of a path (HdfsServerConstants.MAX_PATH_LENGTH). Java counts UTF-16
 units, but this module counts code points."""
@@ -18,6 +20,7 @@ ZONE_XATTR = "hdfs.crypto.encryption.zone"
 SNAPSHOT_DIRECTORY = ".snapshot"
 
 
+@restated_in("tree::plain")
 def is_valid_name(path: str) -> bool:
     """Returns whether a path is absolute and free of `.`, `:` and `//` (DFSUtilClient.isValidName).
     `..` is allowed only in inode paths."""
@@ -40,6 +43,7 @@ def is_valid_name(path: str) -> bool:
     return True
 
 
+@restated_in("creation::create")
 def is_too_long(path: str) -> bool:
     """Returns whether NameNodeRpcServer.checkPathLength refuses the path in calls that create
     names."""

@@ -1,6 +1,6 @@
 """Core. Marks the functions whose rule the extension or a batch restates (D19).
 
-The gate compares both on random input, and fails unless that takes every branch of a marked
+The gate compares both on varied input, and fails unless that takes every branch of a marked
 function. So a new rule there has to be added to the twin too, or make it decline.
 """
 
@@ -17,7 +17,8 @@ TWINS: dict[Callable[..., object], tuple[str, ...]] = {}
 
 def restated_in(*twins: str) -> Callable[[F], F]:
     """Marks a function, and leaves it unchanged. A twin in native/src/namenode is named like
-    "writes::rename", and a twin in Python by its dotted name below `hdfsd`."""
+    "writes::rename", one elsewhere like "rpc::client::next_reply" or "crate::frames::valid_frame",
+    and a twin in Python by its dotted name below `hdfsd`."""
 
     def mark(function: F) -> F:
         TWINS[function] = (*twins, *TWINS.get(function, ()))

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from hdfsd.base import native
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import TxId
+from hdfsd.base.twins import restated_in
 
 FRAME_BYTES_MAX = 52_428_800
 """The size of the largest op that Hadoop's reader accepts (dfs.namenode.max.op.size)."""
@@ -157,6 +158,7 @@ class FrameScanner:
         self.damage = CorruptData(self.where, offset, cause)
 
 
+@restated_in("crate::journal::checked")
 def check_run(data: bytes, first_txid: int, count: int) -> None:
     """Raises CorruptData unless `data` is `count` whole, valid frames from `first_txid` on."""
     position, next_txid = walk(data, 0, first_txid)
@@ -169,6 +171,7 @@ def check_run(data: bytes, first_txid: int, count: int) -> None:
     raise CorruptData("edits", position, cause)
 
 
+@restated_in("crate::frames::valid_frame")
 def walk(data: bytes, position: int, txid: int) -> tuple[int, int]:
     """Returns (offset, txid) after the valid frames at `position`, the first of which must have
     `txid`.

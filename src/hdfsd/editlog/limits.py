@@ -7,6 +7,7 @@ the readers have, which docs/reference/counters.md lists. Replayed edits are not
 from __future__ import annotations
 
 from hdfsd.base.errors import CorruptData, IllegalArgument
+from hdfsd.base.twins import restated_in
 from hdfsd.editlog import codec, ops
 
 BLOCK_BYTES_MAX = (1 << 48) - 1
@@ -26,6 +27,7 @@ _FREQUENT = frozenset(
 """The ops that are not read back, to save time. Their encoders check every field."""
 
 
+@restated_in("creation::create")
 def check_loadable(op: ops.EditOp, frame: bytes) -> None:
     """Raises IllegalArgument unless every NameNode can load this op from its encoded frame."""
     if type(op) not in _FREQUENT:

@@ -35,6 +35,7 @@ from hdfsd.base.errors import (
     RemoteFault,
 )
 from hdfsd.base.ids import INVALID_TXID, Address, Epoch, StorageInfo, TxId
+from hdfsd.base.twins import restated_in
 from hdfsd.config.nameservices import JOURNAL_RESOLUTION
 from hdfsd.editlog import files
 from hdfsd.editlog.codec import LAYOUT_WITH_LENGTH
@@ -106,6 +107,7 @@ class Acceptor:
 
     # Each RPC of a writer has one method here, and all have the same signature.
 
+    @restated_in("crate::journal::checked", "journal.acceptor.Acceptor.continues")
     def journal(
         self, request: qjournal.JournalRequestProto, effects: list[Effect]
     ) -> qjournal.JournalResponseProto:
@@ -367,6 +369,7 @@ class Acceptor:
         )
         return True
 
+    @restated_in("journal.acceptor.Acceptor.continues")
     def check_formatted(self) -> StorageInfo:
         """Returns the storage information, or raises JournalNotFormatted."""
         if self.state.storage is None:
@@ -423,6 +426,7 @@ class Acceptor:
 
     # Several requests share the following checks.
 
+    @restated_in("journal.acceptor.Acceptor.continues")
     def check_ready(self) -> StorageInfo:
         """Returns the storage information if the journal can accept a writer.
 
@@ -488,6 +492,7 @@ class Acceptor:
         if first in self.state.segments and self.state.segments[first].damage:
             effects.append(KeepDamaged(first))
 
+    @restated_in("journal.acceptor.Acceptor.continues")
     def _check_request(self, info: qjournal.RequestInfoProto, effects: list[Effect]) -> None:
         self.check_ready()
         state = self.state
@@ -518,6 +523,7 @@ class Acceptor:
                 effects.append(NoteCommitted(committed))
                 state.committed = committed
 
+    @restated_in("journal.acceptor.Acceptor.continues")
     def _check_writer(self, info: qjournal.RequestInfoProto, effects: list[Effect]) -> None:
         self._check_request(info, effects)
         if info.epoch != self.state.writer_epoch:
@@ -526,6 +532,7 @@ class Acceptor:
                 f" {self.state.writer_epoch} ; journal id: {self.journal_id}"
             )
 
+    @restated_in("crate::journal::checked")
     def _check_frames(self, data: bytes, first: TxId, count: int) -> None:
         """Refuses batches that could not be read back, because they must not be acknowledged (J5).
 

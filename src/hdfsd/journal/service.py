@@ -11,6 +11,7 @@ from typing import TypeVar
 
 from hdfsd.base.errors import HdfsdError, InvariantBroken, IOFault, RemoteFault
 from hdfsd.base.ids import TxId
+from hdfsd.base.twins import restated_in
 from hdfsd.journal.journal import HostedJournal
 from hdfsd.journal.membership import Survey
 from hdfsd.journal.node import JournalNode
@@ -48,6 +49,7 @@ class JournalService:
 
     # Requests of a writer, which are queued
 
+    @restated_in("crate::journal::checked")
     def journal(self, request: qjournal.JournalRequestProto, call: Call) -> Deferred:
         return self._queue("journal", request.reqInfo.journalId, request, call)
 
@@ -261,6 +263,7 @@ class JournalService:
             journal.writer_connection = call.connection
             call.on_disconnect(journal.journal_id, partial(journal.forget_writer, call.connection))
 
+    @restated_in("crate::journal::checked")
     def _queue(
         self, method: str, journal_id: qjournal.JournalIdProto, request: Message, call: Call
     ) -> Deferred:

@@ -354,6 +354,7 @@ def _update_blocks(
     return effects
 
 
+@restated_in("editor::grow_file")
 def _shorten_snapshots(ns: Namespace, op: EditOp, row: int, length: int) -> Sequence[Effect]:
     if not snapshot_losses.shorten_last_block(ns, row, length):
         return _NOTHING

@@ -9,6 +9,7 @@ from hdfsd.base.errors import (
     PeerError,
     RemoteFault,
 )
+from hdfsd.base.twins import restated_in
 from hdfsd.rpc.frames import (
     CALL_ID_PING,
     RETRY_COUNT_NONE,
@@ -141,6 +142,7 @@ class ClientConnection:
         return events
 
 
+@restated_in("rpc::client::next_reply")
 def parse_response(body: bytes) -> ClientEvent:
     try:
         head, offset = read_delimited(body, 0)

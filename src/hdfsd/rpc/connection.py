@@ -20,6 +20,7 @@ from hdfsd.base.errors import (
     RpcServerError,
     SaslFailed,
 )
+from hdfsd.base.twins import restated_in
 from hdfsd.ports.login import Login
 from hdfsd.rpc.caller import Caller as Caller
 from hdfsd.rpc.caller import proven_caller
@@ -194,6 +195,7 @@ def _invalid_header(text: str) -> _Fatal:
     return _Fatal(ResponseHeader.FATAL_INVALID_RPC_HEADER, RpcServerError(text))
 
 
+@restated_in("rpc::requests::next_call")
 def _decode(kind: type[M], data: bytes, offset: int) -> tuple[M, int]:
     """Decodes a delimited header message, and returns it with the offset after it. Raises
     _Fatal."""
@@ -386,6 +388,7 @@ class ServerConnection:
 
     # -- frames
 
+    @restated_in("rpc::requests::next_call")
     def _receive_frame(self, body: bytes, events: list[ServerEvent]) -> bool:
         """Handles one frame; returns False if it ended the connection."""
         if len(body) <= COPIED_BYTES_MAX and self._split_like_last(frame(body), events):
@@ -460,6 +463,7 @@ class ServerConnection:
                 self._last = layout, head, marks, tail, client_id, retries, state_id, context
         return request
 
+    @restated_in("rpc::requests::next_call")
     def _request(
         self, header: RequestHeader, call_id: int, retry_count: int, body: bytes, end: int
     ) -> Request:
@@ -558,6 +562,7 @@ class ServerConnection:
         return self._reply_tail
 
 
+@restated_in("rpc::requests::next_call")
 def _check_header(header: RequestHeader) -> None:
     """Checks a header as Server.checkRpcHeaders does. An unknown enum value counts as a missing
     one."""

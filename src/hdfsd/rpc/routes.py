@@ -13,6 +13,7 @@ from hdfsd.base.errors import (
     Unsupported,
 )
 from hdfsd.base.missing_features import refusal
+from hdfsd.base.twins import restated_in
 from hdfsd.rpc.call import Call, Handler
 from hdfsd.rpc.connection import (
     missing_fields,
@@ -108,6 +109,7 @@ def _parse_request_header(data: bytes) -> rpc_engine.RequestHeaderProto:
     return header
 
 
+@restated_in("writes::handle")
 def parse_parameter(route: Route, parameter: bytes | None) -> Message:
     if parameter is None:
         raise InvalidProtocolBuffer("the frame ends before the parameter of the call")

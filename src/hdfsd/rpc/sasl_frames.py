@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from hdfsd.base import native
 from hdfsd.base.errors import PeerError, SaslFailed
+from hdfsd.base.twins import restated_in
 from hdfsd.config.protection.security import UNWRAPPED_KEY
 from hdfsd.security.mechanisms.gssapi import NativeLayer
 from hdfsd.security.mechanisms.levels import SecurityLayer
@@ -97,6 +98,7 @@ class SaslFrames:
             data = data[size:]
         self._buffer += data
 
+    @restated_in("rpc::private_frames::next_token")
     def next_frame(self, bytes_max: int = HANDSHAKE_FRAME_BYTES_MAX) -> bytes | None:
         """Returns the body of the next frame, or None if that is not complete yet."""
         buffer = self._buffer
@@ -112,6 +114,7 @@ class SaslFrames:
         del buffer[:end]
         return body
 
+    @restated_in("rpc::private_frames::next_token")
     def unwrap(self) -> bytes:
         """Returns the ordinary bytes in what has been fed since the end of the handshake."""
         if self.layer is None:
@@ -136,6 +139,7 @@ class SaslFrames:
                 )
         return b"".join(pieces)
 
+    @restated_in("rpc::private_frames::next_token")
     def _token_of(self, body: bytes) -> bytes | None:
         """Returns the token of a WRAP frame, or None for a frame that is no SASL frame."""
         try:

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 
 from hdfsd.base import native
 from hdfsd.base.errors import HdfsdError, InvalidToken, IOFault, PeerError
+from hdfsd.base.twins import restated_in
 from hdfsd.transfer.stream import Stream
 from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
 from hdfsd.wire.messages import data_transfer
@@ -67,6 +68,7 @@ def _first_packet(stream: Stream, on_wait: Callable[[], object]) -> Packet:
     return packet
 
 
+@restated_in("crate::read_packets::verified_data")
 def _data_of(
     packet: Packet, stream: Stream, checksum: ChunkChecksum, offset: int, end: int
 ) -> bytes:

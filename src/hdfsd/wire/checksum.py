@@ -22,6 +22,7 @@ import google_crc32c
 
 from hdfsd.base import native
 from hdfsd.base.errors import CorruptData, PeerError
+from hdfsd.base.twins import restated_in
 
 BytesLike = bytes | bytearray | memoryview
 CRC_BYTES = 4
@@ -127,6 +128,7 @@ class ChunkChecksum:
     def _crc_of_bytes(self) -> Callable[[bytes], int]:
         return zlib.crc32 if self.kind is ChecksumType.CRC32 else google_crc32c.value
 
+    @restated_in("crate::packets::crcs")
     def crcs(self, data: BytesLike) -> bytes:
         """Returns the checksums of data that starts at a chunk boundary, big-endian, joined."""
         if self.kind is ChecksumType.NULL:
@@ -164,6 +166,7 @@ class ChunkChecksum:
                 return bit // 8
         return None
 
+    @restated_in("crate::packets::crcs")
     def first_mismatch(self, data: BytesLike, crcs: BytesLike) -> int | None:
         """Returns the index of the first chunk whose checksum is wrong, or None when all are right.
 
@@ -220,6 +223,7 @@ class ChunkChecksum:
             for cell, at in enumerate(range(0, data_bytes, cell_bytes))
         )
 
+    @restated_in("crate::packets::crcs")
     def _first_bad_chunk(self, data: BytesLike, crcs: BytesLike) -> int | None:
         expected = self.crcs(data)
         if expected == bytes(crcs):  # A memoryview would be compared item by item.

@@ -10,6 +10,7 @@ from __future__ import annotations
 import struct
 
 from hdfsd.base.errors import PeerError
+from hdfsd.base.twins import restated_in
 
 LENGTH = struct.Struct(">i")
 FRAME_BYTES_MAX = 128 * 1024 * 1024
@@ -37,6 +38,7 @@ def varint(value: int) -> bytes:
     return bytes(out)
 
 
+@restated_in("rpc::requests::next_call", "rpc::client::next_reply")
 def read_varint(data: bytes, offset: int) -> tuple[int, int]:
     """Returns the number at `offset` and the offset after it. Raises PeerError if the varint is
     truncated or too long."""
@@ -62,6 +64,7 @@ def delimited(message: bytes) -> bytes:
     return varint(len(message)) + message
 
 
+@restated_in("rpc::requests::next_call", "rpc::client::next_reply")
 def read_delimited(data: bytes, offset: int) -> tuple[bytes, int]:
     """Returns the message at `offset` and the offset after it; raises PeerError if it is
     truncated."""
@@ -103,6 +106,7 @@ class FrameReader:
         """Returns whether an incomplete frame has been received."""
         return bool(self._buffer)
 
+    @restated_in("rpc::requests::next_call", "rpc::client::next_reply")
     def feed(self, data: bytes) -> list[bytes]:
         """Adds received bytes and returns the bodies of all frames that are now complete."""
         if self._buffer:

@@ -19,6 +19,7 @@ from functools import lru_cache
 from typing import NamedTuple, TypeVar
 
 from hdfsd.base.errors import PeerError
+from hdfsd.base.twins import restated_in
 from hdfsd.wire import framing
 from hdfsd.wire.messages import DecodeError, Message, data_transfer
 
@@ -88,6 +89,7 @@ def operation(op: Op, message: Message) -> bytes:
     return struct.pack(">HB", TRANSFER_VERSION, op) + delimited(message)
 
 
+@restated_in("datanode::read_runs::serve_one")
 def split_operation(data: BytesLike) -> int:
     """Returns the operation byte from the first OP_PREFIX_BYTES bytes of a request. Raises
     PeerError for another protocol version."""
@@ -97,6 +99,7 @@ def split_operation(data: BytesLike) -> int:
     return int(op)
 
 
+@restated_in("datanode::read_runs::short_delimited")
 def message_bounds(data: BytesLike, start: int, end: int) -> tuple[int, int] | None:
     """Returns the start and end of the body of the delimited message at `start`, or None if it is
     incomplete.
@@ -121,6 +124,7 @@ def message_bounds(data: BytesLike, start: int, end: int) -> tuple[int, int] | N
     return None
 
 
+@restated_in("datanode::read_runs::of")
 def parse(kind: type[M], data: BytesLike) -> M:
     """Parses a message from exactly these bytes. Raises PeerError."""
     message = kind()
@@ -154,6 +158,7 @@ _SEQNO_TAG = b"\x08"
 _SYNC_TAIL = b"\x28\x01"
 
 
+@restated_in("datanode::relay::take_packets", "crate::read_packets::split_packet")
 def scan_packet(
     data: BytesLike, start: int, end: int, bytes_max: int = PACKET_BYTES_MAX
 ) -> Packet | None:
@@ -249,6 +254,7 @@ def _around_seqno(
     return framing.varint(len(_SEQNO_TAG) + seqno_bytes + len(tail)) + _SEQNO_TAG, tail
 
 
+@restated_in("datanode::relay::take_acks")
 def scan_acks(data: BytesLike, start: int, end: int) -> tuple[list[Ack], int]:
     """Returns all complete acknowledgements, and the offset of the first incomplete one.
 
@@ -267,6 +273,7 @@ def scan_acks(data: BytesLike, start: int, end: int) -> tuple[list[Ack], int]:
     return acks, start
 
 
+@restated_in("datanode::packet_writer::parse", "crate::read_packets::split_packet")
 def _header(data: BytesLike, start: int, end: int) -> tuple[int, int, bool, int, bool]:
     # Parses a packet header. All known writers send the fixed-size fields in one order, which has a
     # fast path; other headers are parsed as protobuf.
@@ -288,6 +295,7 @@ def _header(data: BytesLike, start: int, end: int) -> tuple[int, int, bool, int,
     )
 
 
+@restated_in("datanode::relay::take_packets", "crate::read_packets::split_packet")
 def _check_lengths(packet_bytes: int, header_bytes: int, bytes_max: int) -> None:
     if not 4 <= packet_bytes <= bytes_max:
         raise PeerError(f"invalid packet length {packet_bytes} (expected 4 to {bytes_max})")

@@ -8,10 +8,13 @@ invalid or cut short.
 
 from __future__ import annotations
 
+from hdfsd.base.twins import restated_in
+
 _I32_MIN, _I32_MAX = -(1 << 31), (1 << 31) - 1
 _I64_MIN, _I64_MAX = -(1 << 63), (1 << 63) - 1
 
 
+@restated_in("datanode::token_checks::vlong")
 def read_vlong(data: bytes, pos: int) -> tuple[int, int]:
     try:
         first = data[pos]
@@ -43,6 +46,7 @@ def write_vlong(value: int) -> bytes:
     return bytes(((136 if value < 0 else 144) - size,)) + magnitude.to_bytes(size, "big")
 
 
+@restated_in("datanode::token_checks::value")
 def read_vint(data: bytes, pos: int) -> tuple[int, int]:
     value, pos = read_vlong(data, pos)
     if not _I32_MIN <= value <= _I32_MAX:
@@ -50,6 +54,7 @@ def read_vint(data: bytes, pos: int) -> tuple[int, int]:
     return value, pos
 
 
+@restated_in("datanode::token_checks::value")
 def read_size(data: bytes, pos: int) -> tuple[int, int]:
     if pos < len(data) and (size := data[pos]) < 128:
         return size, pos + 1
@@ -59,6 +64,7 @@ def read_size(data: bytes, pos: int) -> tuple[int, int]:
     return size, pos
 
 
+@restated_in("datanode::token_checks::value")
 def _take(data: bytes, pos: int, size: int) -> tuple[bytes, int]:
     end = pos + size
     if end > len(data):

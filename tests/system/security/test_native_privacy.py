@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+from collections.abc import Callable
 from contextlib import AsyncExitStack
 from pathlib import Path
 from unittest.mock import patch
@@ -19,14 +20,17 @@ from hdfsd.io.randomness import RealDice
 from hdfsd.io.security.gssapi import Context
 from hdfsd.minicluster.realm import NAME, Realm
 from hdfsd.rpc.client import RpcClient
+from hdfsd.rpc.client_connection import ClientConnection
 from hdfsd.rpc.outbox import Outbox
 from hdfsd.rpc.sasl_frames import SaslFrames
 from hdfsd.rpc.served_connection import ServedConnection
 from hdfsd.security.mechanisms.gssapi import GssapiClient, GssapiServer, NativeLayer
 from hdfsd.security.sasl import SaslMessage
+from hdfsd.wire.framing import frame
 from hdfsd.wire.messages import client_namenode
 from hdfsd.wire.services import CLIENT_PROTOCOL
 from tests.support.real.kdc import login_as
+from tests.support.restated_checks import require_agreement
 from tests.unit.rpc.test_runs_sent_elsewhere import with_a_file
 
 pytestmark = [pytest.mark.system, pytest.mark.usefixtures("extension")]
@@ -102,6 +106,54 @@ def test_frames_may_arrive_in_any_pieces(realm: Realm) -> None:
     receiver.feed(sender.frame_of(SaslMessage(state=SaslMessage.WRAP, token=b"other")))
     with pytest.raises(SaslFailed, match="altered"):
         receiver.unwrap()
+
+
+def test_frames_are_compared_on_every_branch(realm: Realm) -> None:
+    """A new check of wrapped frames can't be missed by the extension (base.twins)."""
+
+    def content(case: tuple[str, str]) -> list[object]:
+        role, fault = case
+        is_client = role == "client"
+        peer, own = agreed(realm)[:: -1 if is_client else 1]
+        sender = SaslFrames(100, is_client=not is_client)
+        receiver = SaslFrames(100, is_client=is_client, accepts_unwrapped=role == "lenient server")
+        receiver.layer = own.layer
+
+        def wrap(data: bytes = b"call", *, encrypt: bool = True, state: str = "WRAP") -> bytes:
+            token = peer.context.wrap(data, encrypt=encrypt)
+            return sender.frame_of(SaslMessage(state=state, token=token))
+
+        seen: list[object] = []
+        try:
+            for piece in (wrap(), *faults[fault](wrap)):  # Python reads the first frame.
+                receiver.feed(piece)
+                seen.append(receiver.unwrap())
+        except SaslFailed:
+            seen.append("refused")
+        return seen
+
+    plain = ClientConnection(b"")
+    faults: dict[str, Callable[[Callable[..., bytes]], list[bytes]]] = {
+        "none": lambda wrap: [wrap() + wrap()],
+        "split": lambda wrap: [(whole := wrap())[:2], whole[2:9], whole[9:]],
+        "altered": lambda wrap: [wrap()[:-12] + bytes(12)],
+        "repeated": lambda wrap: [wrap()] * 2,
+        "reordered": lambda wrap: [wrap(), wrap()][::-1],
+        "only signed": lambda wrap: [wrap(encrypt=False)],
+        "other state": lambda wrap: [wrap(state="RESPONSE")],
+        "too long": lambda wrap: [wrap(bytes(2000))],
+        "negative length": lambda wrap: [b"\x80" + wrap()[1:]],
+        "cut": lambda wrap: [frame(wrap()[4:-1])],
+        "unwrapped": lambda wrap: [plain.context("protocol", "alice", None), plain.ping()],
+    }
+    cases = [(role, fault) for role in ("client", "server") for fault in faults]
+    # The extension gets only connections that have agreed on privacy.
+    exempt = {
+        "if error is not None and self.is_complete and cause_of(str(error)) is Cause.OUTDATED_KEY:",
+        "if self._encrypts and not was_encrypted:",
+        "unwrap: if self.layer is None:",
+    }
+    require_agreement("privacy", content, [*cases, ("lenient server", "unwrapped")], exempt)
 
 
 def test_a_crowd_whose_clients_use_the_library_shares_runs(realm: Realm) -> None:

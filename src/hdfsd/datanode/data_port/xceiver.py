@@ -35,6 +35,7 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address, Block
 from hdfsd.base.missing_features import refusal
+from hdfsd.base.twins import restated_in
 from hdfsd.config.replicas.data_port import PROTECTION_KEY, Handshake
 from hdfsd.datanode.copies.block_checksums import group_checksum, replica_checksum
 from hdfsd.datanode.copies.block_copy import BlockCopy
@@ -345,6 +346,7 @@ class Xceiver:
                     self._check_reported(snapshot)
         self._peers.activity.add_duration("ReadBlockOp", time.monotonic_ns() - began_ns)
 
+    @restated_in("datanode::read_runs::serve_one")
     def _next_operation(self) -> int:
         prefix = self._stream.take(OP_PREFIX_BYTES)
         if handshake.MAGIC.startswith(prefix):
@@ -360,6 +362,7 @@ class Xceiver:
             if not self._stream.is_plain:
                 self._stream.trust()
 
+    @restated_in("datanode::write_requests::parse", "datanode::read_runs::serve_one")
     def _dispatch(self, op: int) -> bool:
         """Handles one operation; returns whether another one may follow."""
         if op == Op.WRITE_BLOCK and native.AVAILABLE and self._write_natively():
@@ -415,6 +418,7 @@ class Xceiver:
 
     # -- reading
 
+    @restated_in("datanode::read_runs::read")
     def _read_block(self, request: data_transfer.OpReadBlockProto) -> bool:
         block, began_ns = extended_block_of(request.header.baseHeader.block), time.monotonic_ns()
         try:
@@ -456,6 +460,7 @@ class Xceiver:
             return wish.readahead
         return self._settings.readahead_bytes if span.length > LONG_READ_BYTES else 0
 
+    @restated_in("datanode::read_runs::finish_read")
     def _read_status(self, snapshot: ReplicaSnapshot) -> bool:
         status = self._stream.message(data_transfer.ClientReadStatusProto).status
         if status == ERROR_CHECKSUM:
@@ -539,6 +544,7 @@ class Xceiver:
         _run_write(NativeWrite(pool.store.open_replicas, pool.peers, stream, new))
         return True
 
+    @restated_in("datanode::write_requests::parse")
     def _write_block(self, request: data_transfer.OpWriteBlockProto) -> bool:
         write = BlockWrite(self._store.open_replicas, self._peers, self._stream, request)
         is_copy, check = not request.header.clientName, self._stream.check_interrupted

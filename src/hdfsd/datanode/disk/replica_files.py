@@ -17,6 +17,7 @@ from typing import Concatenate, ParamSpec, TypeVar
 from hdfsd.base import native
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import BlockId
+from hdfsd.base.twins import restated_in
 from hdfsd.datanode.disk.writeback import start_writeback
 from hdfsd.datanode.replicas import layout
 from hdfsd.datanode.replicas.reconcile import BlockFiles
@@ -65,6 +66,7 @@ def blocks_in(directory: str, prefix: str = "blk_") -> dict[BlockId, BlockFiles]
     return found
 
 
+@restated_in("datanode::replica_lists::columns_of")
 def _add_entry(found: dict[BlockId, BlockFiles], entry: os.DirEntry[str]) -> None:
     block_id = layout.parse_block_name(entry.name)
     if block_id is not None:
@@ -218,6 +220,7 @@ class ReplicaFiles:
         return os.fstat(self.meta).st_size
 
     @_reports_errors
+    @restated_in("datanode::packet_writer::write_adjacent")
     def write(self, offset: int, parts: Sequence[BytesLike], crcs: BytesLike) -> None:
         """Writes data at `offset`, and the checksums of its chunks. Raises OSError."""
         self.is_durable = False
@@ -397,6 +400,7 @@ class ReplicaFiles:
         self.data = self.meta = -1
 
 
+@restated_in("datanode::replica_reads::open_files")
 def _open_replica(
     paths: tuple[str, str], sizes: tuple[int, int], header: bytes
 ) -> tuple[int, int] | None:

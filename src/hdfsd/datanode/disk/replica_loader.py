@@ -15,6 +15,7 @@ from contextlib import closing
 from hdfsd.base import native
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import BlockId
+from hdfsd.base.twins import restated_in
 from hdfsd.datanode.disk.replica_files import ReplicaFiles, blocks_in, examine
 from hdfsd.datanode.replicas import layout
 from hdfsd.datanode.replicas.columns import ReplicaColumns, ReplicaListing, fits_columns
@@ -71,6 +72,7 @@ def _finalized_in(directory: str, storage_id: str) -> ReplicaColumns | list[Repl
     return replicas
 
 
+@restated_in("datanode::replica_lists::columns_of")
 def replicas_in(
     directory: str, storage_id: str, state: ReplicaState, *, skims: bool = False
 ) -> Iterator[Replica]:
@@ -99,6 +101,7 @@ def _ends_well(path: str, meta_path: str) -> bool:
         return False
 
 
+@restated_in("datanode::replica_lists::columns_of")
 def load_replica(
     directory: str, block_id: BlockId, files: BlockFiles, storage_id: str, state: ReplicaState
 ) -> Replica:
@@ -123,6 +126,7 @@ def load_replica(
     return Replica(block_id, files.gen_stamp, state, length, length, storage_id, corrupt)
 
 
+@restated_in("datanode::replica_lists::columns_of")
 def _mismatch(meta_path: str, data_bytes: int, meta_bytes: int) -> str:
     """Returns the reason why a block file and a meta file of these sizes don't match, or "" if they
     do."""

@@ -18,6 +18,7 @@ from contextlib import ExitStack, closing, suppress
 
 from hdfsd.base.errors import InvalidRequest, IOFault, LinkError
 from hdfsd.base.ids import BlockId
+from hdfsd.base.twins import restated_in
 from hdfsd.config.replicas.data_port import SOCKET_PATH_KEY
 from hdfsd.datanode.data_port.local_operations import LocalOperations
 from hdfsd.datanode.namenodes.messages import extended_block_of
@@ -76,6 +77,7 @@ class DomainOperations(LocalOperations):
             f" write _PORT in {SOCKET_PATH_KEY} to give each DataNode its own socket"
         )
 
+    @restated_in("datanode::read_runs::decide")
     def pass_descriptors(
         self, request: data_transfer.OpRequestShortCircuitAccessProto, store: Store
     ) -> None:
@@ -137,6 +139,7 @@ class DomainOperations(LocalOperations):
             self._reply(reply(status=Status.SUCCESS, id=segment_id))
             self._stream.send_descriptors([descriptor])
 
+    @restated_in("datanode::read_runs::decide")
     def release(self, request: data_transfer.ReleaseShortCircuitAccessRequestProto) -> bool:
         reply = data_transfer.ReleaseShortCircuitAccessResponseProto
         if self._segments is None:

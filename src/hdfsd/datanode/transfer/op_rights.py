@@ -11,6 +11,7 @@ from types import MappingProxyType
 from typing import Any
 
 from hdfsd.base.errors import InvalidToken
+from hdfsd.base.twins import restated_in
 from hdfsd.security.tokens.block_keys import DataNodeKeys
 from hdfsd.security.tokens.block_tokens import AccessMode
 from hdfsd.wire.messages import Message, data_transfer
@@ -54,6 +55,7 @@ def base_header(request: Any) -> data_transfer.BaseHeaderProto:
     return header
 
 
+@restated_in("datanode::write_requests::is_allowed", "datanode::read_runs::decide")
 def check_request(keys: DataNodeKeys, op: int, request: Message, *, now_ms: int) -> None:
     """Raises InvalidToken unless the token of a request allows it, or no tokens are required."""
     right, header = RIGHTS[op], base_header(request)
@@ -64,6 +66,7 @@ def check_request(keys: DataNodeKeys, op: int, request: Message, *, now_ms: int)
     )
 
 
+@restated_in("datanode::write_requests::is_allowed")
 def _storages(request: Message) -> tuple[Sequence[int], Sequence[str]]:
     """Returns the types and the ids of the storages that a request wants to write to."""
     if isinstance(request, data_transfer.OpWriteBlockProto):

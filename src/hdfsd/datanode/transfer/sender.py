@@ -16,6 +16,7 @@ from functools import lru_cache, partial
 
 from hdfsd.base import native
 from hdfsd.base.errors import CorruptData, IOFault
+from hdfsd.base.twins import restated_in
 from hdfsd.datanode.transfer.limits import Throttle
 from hdfsd.datanode.transfer.read_packets import PACKET_BYTES, ReadPackets
 from hdfsd.datanode.transfer.stream import ReplicaStream
@@ -45,6 +46,7 @@ class Range:
         return self.end - self.start
 
     @classmethod
+    @restated_in("datanode::read_runs::write_reply")
     def of(cls, snapshot: ReplicaSnapshot, offset: int, length: int) -> Range:
         """Returns the range to send for a request. Raises IOFault if the replica does not have the
         requested bytes."""

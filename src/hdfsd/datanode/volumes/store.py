@@ -21,6 +21,7 @@ from typing import TypeVar
 
 from hdfsd.base.errors import CorruptData, HdfsdError, IOFault, ReplicaNotFound, StorageError
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo
+from hdfsd.base.twins import restated_in
 from hdfsd.config.replicas.space import PlacementSettings
 from hdfsd.config.replicas.volumes import MemorySettings
 from hdfsd.config.sizes import ORDINARY, Sizes
@@ -595,6 +596,7 @@ class Store:
         )
         return await volume.calls.unless_hanging(work)
 
+    @restated_in("datanode::read_runs::open")
     def open_for_read(self, block: Block) -> ReplicaSnapshot:
         """Returns the replica with open files. Raises ReplicaNotFound, CorruptData (already
         reported) and OSError."""
@@ -655,6 +657,7 @@ class Store:
                 return None
             return replica, self._replicas.volume_of(replica)
 
+    @restated_in("datanode::read_runs::open")
     def _open_finalized(self, block: Block) -> ReplicaSnapshot | None:
         """Opens a good finalized replica without holding the lock, which other readers would wait
         for. Returns None for any other replica, and for one that has changed meanwhile."""

@@ -20,6 +20,7 @@ from dataclasses import replace
 
 from hdfsd.base.errors import ConnectFailed, IOFault, LinkError, PeerError, RemoteFault
 from hdfsd.base.ids import GenStamp
+from hdfsd.base.twins import restated_in
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.activity import WRITE_OPENINGS
 from hdfsd.datanode.replicas.hang_rules import LATE_S, WriteRole, role_in_pipeline
@@ -308,6 +309,7 @@ class BlockWrite:
             self._reply.send(reply)
         self._stream.discard_until_closed()
 
+    @restated_in("datanode::pipeline_reply::pass")
     def _set_up(self, status: int, bad_link: str) -> bool:
         """Replies to the client with the result of `connect_mirror`; returns False if the pipeline
         is not ready."""
@@ -347,6 +349,7 @@ class BlockWrite:
                 return self._give_up_mirror(error)
         return None
 
+    @restated_in("datanode::pipeline_reply::pass")
     def _mirror_reply(self) -> tuple[int, str]:
         if self.mirror is None or not self._answers:
             return Status.SUCCESS, ""

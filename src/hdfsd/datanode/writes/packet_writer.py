@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from hdfsd.base.errors import HdfsdError, PeerError
+from hdfsd.base.twins import restated_in
 from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas
 from hdfsd.datanode.writes.pipeline import WriteMode, WrittenPacket, plan_write
 from hdfsd.wire.checksum import BytesLike, ChunkChecksum
@@ -68,6 +69,7 @@ class PacketWriter:
             ]
         )
 
+    @restated_in("datanode::packet_writer::write")
     def write_parts(
         self, parts: Sequence[tuple[Packet, memoryview, memoryview]]
     ) -> list[WrittenPacket]:
@@ -104,6 +106,7 @@ class PacketWriter:
             self._replicas.sync(self._opened)
         return written
 
+    @restated_in("datanode::relay::take_packets")
     def _verify(self, packet: Packet, data: memoryview, crcs: memoryview) -> None:
         if len(crcs) != self._sent.crcs_bytes(len(data)):
             raise PeerError(

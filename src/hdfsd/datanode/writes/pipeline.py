@@ -22,6 +22,7 @@ from enum import Enum
 from typing import NamedTuple
 
 from hdfsd.base.errors import PeerError
+from hdfsd.base.twins import restated_in
 from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.packets import NOTICE_SEQNO, Ack, Packet, Status
 
@@ -38,6 +39,7 @@ class WriteMode(Enum):
     RECOMPUTE = "data as received, checksums recomputed from the start of the chunk"
 
 
+@restated_in("datanode::relay::take_packets")
 def plan_write(
     packet: Packet, on_disk: int, sent: ChunkChecksum, stored: ChunkChecksum
 ) -> WriteMode:
@@ -94,6 +96,7 @@ class Hop:
     waiting: deque[WrittenPacket] = field(default_factory=deque)
     mirror_failed: bool = False
 
+    @restated_in("datanode::relay::acknowledge")
     def written(self, packets: Iterable[WrittenPacket]) -> list[Acknowledgement]:
         """Records that packets were written here (and synced, if they asked for it). Returns the
         acknowledgements that are due."""
@@ -105,6 +108,7 @@ class Hop:
                 due.append(self._acknowledge(waiting.popleft(), statuses, end=not self.is_tail))
         return due
 
+    @restated_in("datanode::relay::take_acks")
     def acknowledged(self, acks: Iterable[Ack]) -> list[Acknowledgement]:
         """Takes acknowledgements from the next node and returns those to send upstream. Raises
         PeerError for one that is out of order."""
@@ -145,6 +149,7 @@ class Hop:
         oldest = self.waiting[0].seqno if self.waiting else seqno
         return Acknowledgement(oldest, (status,), -1, False, True)
 
+    @restated_in("datanode::relay::acknowledge")
     def _acknowledge(
         self, packet: WrittenPacket, statuses: tuple[int, ...], *, end: bool
     ) -> Acknowledgement:

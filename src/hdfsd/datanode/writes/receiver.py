@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable
 
 from hdfsd.base import native
+from hdfsd.base.twins import restated_in
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas
 from hdfsd.datanode.writes.native_relay import FirstRun, Outcome
@@ -178,6 +179,7 @@ class BlockReceiver:
         self._handle_packets()
         self._received_s = time.monotonic()
 
+    @restated_in("datanode::relay::take_packets")
     def _handle_packets(self) -> None:
         """Handles all complete packets. Forwarding part of a packet would wake the next node for
         nothing."""

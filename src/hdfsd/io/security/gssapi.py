@@ -16,6 +16,7 @@ from typing import Any
 
 from hdfsd.base import native
 from hdfsd.base.errors import ConfigError, ConnectFailed, HdfsdError, KerberosFailed
+from hdfsd.base.twins import restated_in
 from hdfsd.security.kerberos.causes import Cause, cause_of, explained
 
 LIBRARY = "libgssapi_krb5.so.2"
@@ -280,6 +281,7 @@ class Context:
             )
         )
 
+    @restated_in("rpc::privacy::peek")
     def unwrap(self, token: bytes) -> tuple[bytes, bool]:
         view = self._ffi.from_buffer(bytearray(token))  # The library rearranges its input.
         self._in.length, self._in.value = len(token), view
@@ -303,6 +305,7 @@ class Context:
                 return native.extension.Privacy.after(sent, received, key, os.urandom(len(key)))
         return None
 
+    @restated_in("rpc::privacy::peek")
     def _answer(self, major: int, expected: int = COMPLETE) -> bytes:
         """Returns the output of a call. Every other status is an error, including those that only
         report a repeated or missing message."""

@@ -14,6 +14,7 @@ from collections.abc import Iterable
 
 from hdfsd.base.errors import AccessControl, FileNotFound
 from hdfsd.base.ids import BlockId, InodeId
+from hdfsd.base.twins import restated_in
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namespace.checks import permission
@@ -93,6 +94,7 @@ class BlockAccess:
             self._templates[user] = template
         return template
 
+    @restated_in("block_tokens::write")
     def allow_reading(self, blocks: Iterable[hdfs.LocatedBlockProto], user: str) -> None:
         """Adds tokens to the blocks of a file that the user may read."""
         template, previous = self.read_template(user), None
@@ -164,6 +166,7 @@ class BlockAccess:
         return self._keys
 
 
+@restated_in("block_tokens::write")
 def _sign(block: hdfs.LocatedBlockProto, template: Template) -> None:
     token, block_id = block.blockToken, int64(block.b.blockId)
     token.identifier, token.password = template.signed(block_id)

@@ -17,6 +17,7 @@ from collections.abc import Callable
 from functools import partial, wraps
 from typing import Any, Protocol, TypeVar, cast
 
+from hdfsd.base.twins import restated_in
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.rpc.call import Call
 from hdfsd.wire.messages import Message
@@ -49,6 +50,7 @@ def serves(protocol: str) -> Callable[[type[S]], type[S]]:
     return decorate
 
 
+@restated_in("writes::handle")
 def with_checks(method: Method, handler: H) -> H:
     """Adds the checks of a method to a function of a service, a request and a call."""
     facts, response = method.facts, method.response

@@ -6,6 +6,7 @@ from collections.abc import Collection
 
 from hdfsd.base import native
 from hdfsd.base.errors import SaslFailed
+from hdfsd.base.twins import restated_in
 from hdfsd.config.protection.security import RPC_PROTECTION_KEY, Protection
 from hdfsd.ports.login import KerberosContext
 from hdfsd.security.mechanisms.levels import SecurityLayer, strongest_common
@@ -24,6 +25,7 @@ class _KerberosLayer:
     def wrap(self, data: bytes) -> bytes:
         return self._context.wrap(data, encrypt=self._encrypts)
 
+    @restated_in("rpc::privacy::peek")
     def unwrap(self, token: bytes) -> bytes:
         data, was_encrypted = self._context.unwrap(token)
         if self._encrypts and not was_encrypted:

@@ -19,6 +19,7 @@ from typing import Protocol
 from hdfsd.base import native
 from hdfsd.base.errors import InvalidEncryptionKey, InvalidToken
 from hdfsd.base.tokens import Token
+from hdfsd.base.twins import restated_in
 from hdfsd.config.protection.block_tokens import ENABLE_KEY, BlockTokenSettings
 from hdfsd.config.protection.token_signing import ALGORITHM_KEY, SHA1
 from hdfsd.security.tokens.block_tokens import (
@@ -62,6 +63,7 @@ class Template:
     tail: bytes
     protobuf: bool
 
+    @restated_in("block_tokens::write")
     def signed(self, block_id: int) -> tuple[bytes, bytes]:
         """Returns the identifier and the password of a block's token."""
         identifier = self.head + encode_block_id(block_id, protobuf=self.protobuf) + self.tail
@@ -275,6 +277,7 @@ class DataNodeKeys:
             raise InvalidToken(self._why_no_keys())
         return signers.get(self.active or "") or [*signers.values()][-1]
 
+    @restated_in("datanode::token_checks::allow")
     def verify(self, identifier: bytes, *, now_ms: int) -> tuple[BlockTokenIdentifier, bytes]:
         """Returns the content of an identifier and the password that its bearer must know, as SASL
         needs it. Nothing is proven until the peer has shown that password. Raises InvalidToken."""
@@ -289,6 +292,7 @@ class DataNodeKeys:
             )
         return content, key.mac(identifier)
 
+    @restated_in("datanode::token_checks::allow")
     def check_access(
         self,
         token: Token | security.TokenProto,
@@ -338,6 +342,7 @@ class DataNodeKeys:
         return f"No NameNode has sent block keys to this DataNode: check {ENABLE_KEY} on them."
 
 
+@restated_in("datanode::token_checks::allow")
 def check_rights(
     content: BlockTokenIdentifier, block: hdfs.ExtendedBlockProto, mode: AccessMode, *, now_ms: int
 ) -> None:
@@ -352,6 +357,7 @@ def check_rights(
         raise InvalidToken(f"Block token with {content} doesn't have {mode.name} permission")
 
 
+@restated_in("datanode::token_checks::covers")
 def _check_storages(kind: str, allowed: Sequence[str], requested: Sequence[str]) -> None:
     if allowed and list(allowed) != requested and Counter(requested) - Counter(allowed):
         raise InvalidToken(

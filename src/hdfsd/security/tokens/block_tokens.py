@@ -16,6 +16,7 @@ from typing import TypeVar
 
 from hdfsd.base.errors import InvalidToken
 from hdfsd.base.tokens import Token
+from hdfsd.base.twins import restated_in
 from hdfsd.security.tokens.encoding import printable
 from hdfsd.wire.framing import varint
 from hdfsd.wire.integers import int32, int64, uint32, uint64
@@ -86,6 +87,7 @@ class BlockTokenIdentifier:
         return numbers + _write_string(self.user) + _write_string(self.pool_id), after
 
     @classmethod
+    @restated_in("datanode::token_checks::decode")
     def decode(cls, data: bytes) -> BlockTokenIdentifier:
         """Reads either encoding, and ignores fields that it does not know. Raises InvalidToken."""
         try:
@@ -113,6 +115,7 @@ def _after_block_id(
     )
 
 
+@restated_in("block_tokens::write")
 def encode_block_id(block_id: int, *, protobuf: bool) -> bytes:
     return varint(uint64(block_id)) if protobuf else write_vlong(block_id)
 
@@ -155,6 +158,7 @@ def _from_protobuf(data: bytes) -> BlockTokenIdentifier:
     )
 
 
+@restated_in("datanode::token_checks::decode")
 def _from_legacy(data: bytes) -> BlockTokenIdentifier:
     expiry_ms, pos = read_vlong(data, 0)
     key_id, pos = read_vlong(data, pos)
@@ -165,6 +169,7 @@ def _from_legacy(data: bytes) -> BlockTokenIdentifier:
     return BlockTokenIdentifier(expiry_ms, key_id, user, pool_id, block_id, *read(data[pos:]))
 
 
+@restated_in("datanode::token_checks::decode")
 def _read_rights(data: bytes) -> tuple[tuple[AccessMode, ...], tuple[int, ...], tuple[str, ...]]:
     """Reads the modes and the storages, which the tokens of many blocks share."""
     modes, pos = _read_list(data, 0, read_text)
@@ -185,6 +190,7 @@ def _write_string(text: str) -> bytes:
     return len(raw).to_bytes(4, "big") + raw
 
 
+@restated_in("datanode::token_checks::string")
 def _read_string(data: bytes, pos: int) -> tuple[str, int]:
     """Reads a string of WritableUtils. Java's null, with the length -1, becomes an empty string."""
     size = int.from_bytes(data[pos : pos + 4], "big", signed=True)
@@ -198,6 +204,7 @@ def _write_list(write: Callable[[str], bytes], items: Sequence[str]) -> bytes:
     return write_vlong(len(items)) + b"".join(map(write, items))
 
 
+@restated_in("datanode::token_checks::list")
 def _read_list(
     data: bytes, pos: int, read: Callable[[bytes, int], tuple[T, int]]
 ) -> tuple[list[T], int]:
