@@ -214,3 +214,12 @@ def test_only_the_newest_request_is_answered_in_a_long_life() -> None:
 def test_only_an_equal_breadcrumb_needs_no_fencing() -> None:
     elector = elector_in(ElectionState.READING)
     assert [one for one in ("a", "me", "z") if elector.is_own(one.encode())] == ["me"]
+
+
+def test_evidence_about_the_holder_begins_and_ends_a_seizure() -> None:
+    elector = elector_in(ElectionState.STANDBY)
+    for evidence, state in (("lost", ElectionState.SEIZING), ("", ElectionState.LOOKING)):
+        event = elector.about_holder(evidence)
+        assert event is not None
+        elector.step(event)
+        assert (elector.state, elector.about_holder(evidence)) == (state, None)

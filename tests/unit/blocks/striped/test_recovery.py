@@ -153,3 +153,12 @@ def test_one_heartbeat_vouches_for_a_volume_that_only_a_report_has_named():
     world = abandoned("ad", expected="")
     world.full_report("b", [], storage=1)
     assert has_no_stripe(world.blocks, world.row, world.manager.datanodes)
+
+
+def test_expected_units_count_to_the_last_millisecond_of_a_recovery():
+    recovery_task(world := abandoned("ad"))
+    for step_ms, is_dropped in ((world.settings.recovery_timeout_ms, False), (1, True)):
+        world.now_ms += step_ms
+        for name in world.disks:
+            world.heartbeat(name)
+        assert has_no_stripe(world.blocks, world.row, world.manager.datanodes) == is_dropped

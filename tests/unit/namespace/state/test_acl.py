@@ -227,3 +227,8 @@ def test_each_scope_may_be_full() -> None:
 def test_the_text_of_an_entry_has_one_letter_for_each_bit() -> None:
     texts = [acl.entry_text(AclEntry(ACL_MASK, ACL_ACCESS, bits))[-3:] for bits in range(8)]
     assert texts == ["---", "--x", "-w-", "-wx", "r--", "r-x", "rw-", "rwx"]
+
+
+def test_an_acl_can_not_lose_all_its_entries() -> None:
+    with pytest.raises(AclFault, match="Invalid ACL: the user, group and other entries"):
+        acl.remove(entries(MINIMAL), entries(MINIMAL))
