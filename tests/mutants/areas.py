@@ -38,7 +38,7 @@ AREAS = {
         """unit/blocks/repair/test_* unit/blocks/placement/test_excess unit/blocks/test_manager*
         unit/blocks/**/test_*deletions unit/blocks/**/test_reco* unit/blocks/striped/test_repairs
         unit/blocks/manager_parts/test_reports* unit/datanode/*/test_*recover*
-        unit/datanode/volumes/test_deletions""",
+        unit/datanode/volumes/test_deletions unit/blocks/striped/test_unfinished""",
     ),
     "permissions": Area(
         "namespace/checks/permission namespace/checks/protected namespace/state/acl",

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ast
 import re
+import warnings
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
@@ -54,14 +55,24 @@ class Mutant:
     def applied_to(self, source: str) -> str:
         return mutate_code(source, OPERATORS[self.operator], self.occurrence)
 
+    def is_valid_in(self, source: str) -> bool:
+        """Returns whether the mutant compiles. If not, any test would seem to notice it."""
+        try:
+            with warnings.catch_warnings(action="error"):
+                compile(self.applied_to(source), self.module, "exec")
+        except SyntaxError:
+            return False
+        return True
+
     def lines_in(self, source: str) -> range:
-        """Returns the lines from the start of the statement to the change."""
+        """Returns the lines of the changed statement, because coverage skips a line like `if (`."""
         starts = [
             node.lineno
             for node in ast.walk(ast.parse(source))
-            if isinstance(node, ast.stmt | ast.ExceptHandler) and node.lineno <= self.line
+            if isinstance(node, ast.stmt | ast.ExceptHandler)
         ]
-        return range(max(starts), self.line + 1)
+        first = max(start for start in starts if start <= self.line)
+        return range(first, min((s for s in starts if s > self.line), default=self.line + 1))
 
 
 def mutants_of(module: str, source: str) -> Iterator[Mutant]:

@@ -20,8 +20,10 @@ import signal
 import sys
 import tempfile
 from collections import Counter
+from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
+from itertools import islice
 from pathlib import Path
 
 import coverage
@@ -57,6 +59,16 @@ def files_of(root: Path, folder: str, patterns: str) -> list[str]:
     return sorted(found)
 
 
+def draw(copy: Path, mutants: list[Mutant], seed: int) -> Iterator[Mutant]:
+    """Yields the mutants that compile, in a random order."""
+    dice, seen = random.Random(seed), set[Mutant]()
+    while len(seen) < len(mutants):
+        if (mutant := dice.choice(mutants)) not in seen:
+            seen.add(mutant)
+            if mutant.is_valid_in((copy / mutant.module).read_text()):
+                yield mutant
+
+
 def covering_tests(copy: Path, mutant: Mutant, files: list[str]) -> dict[str, float]:
     """Returns tests with their CPU times: first the module's own, then the cheapest."""
     costs = json.loads((copy / "costs.json").read_text())
@@ -67,7 +79,9 @@ def covering_tests(copy: Path, mutant: Mutant, files: list[str]) -> dict[str, fl
     tests = {test for line in mutant.lines_in(path.read_text()) for test in by_line.get(line, ())}
     own = f"/{path.parent.name}/test_{path.stem}"
     if "" in tests:  # The statement runs during the import, so it concerns the whole module.
-        tests = {test for test in costs if own in test}.union(*by_line.values())
+        # Coverage can't show the users of a module that has no functions.
+        users = set().union(*by_line.values()) - {""} or set(costs)
+        tests = users | {test for test in costs if own in test}
     ordered = sorted(tests - {""}, key=lambda test: (own not in test, costs[test]))
     return {test: costs[test] for test in ordered if test.partition("::")[0] in files}
 
@@ -97,9 +111,9 @@ def measure(copy: Path, options: argparse.Namespace) -> bool:
         for mutant in mutants_of(module, (copy / module).read_text())
         if re.search(options.at, f"{module}:{mutant.line}")
     }
-    if not (count := min(options.count, len(area_of))):
+    sample = sorted(islice(draw(copy, sorted(area_of), options.seed), options.count))
+    if not (count := len(sample)):
         sys.exit("No mutant matches these options")
-    sample = sorted(random.Random(options.seed).sample(sorted(area_of), count))
     print(f"Seed {options.seed} draws {count} of {len(area_of)} mutants")
     drawn = Counter(area_of[mutant] for mutant in sample)
     files = {area: options.tests or files_of(copy, "tests", AREAS[area].tests) for area in drawn}
