@@ -348,11 +348,6 @@ def test_reads_are_compared_on_every_branch(cluster: TokenCluster) -> None:
     require_agreement("reads", lambda read: read.observe(cluster), reads(), EXEMPT_IN_READS)
 
 
-@pytest.mark.xfail(
-    reason="replica_reads::open_files accepts a longer meta file",
-    raises=AssertionError,
-    strict=True,
-)
 def test_both_twins_refuse_a_meta_file_that_is_too_long(cluster: TokenCluster) -> None:
     read = Read(harm=lambda data, meta: os.truncate(meta, 19))
     with patch.object(native, "AVAILABLE", False):

@@ -16,8 +16,8 @@ use crate::system_calls::{read_ahead, read_at, send_file, send_more, send_now, s
 /// The number of packets whose checksums are read with one call.
 const BATCH_PACKETS: usize = 16;
 
-/// Opens a block file and its meta file if the latter starts with `header`, and both have at least
-/// the given sizes. The caller owns the descriptors.
+/// Opens a block file of at least the first size, and a meta file that has exactly the second size
+/// and starts with `header`. The caller owns the descriptors.
 #[pyfunction]
 pub fn open_replica(
     py: Python,
@@ -31,10 +31,10 @@ pub fn open_replica(
 
 /// Does the work of `open_replica`.
 pub fn open_files(paths: (&Path, &Path), sizes: (u64, u64), header: &[u8]) -> Option<[File; 2]> {
-    let open = |path, size| {
-        File::open(path).ok().filter(|file| file.metadata().is_ok_and(|found| found.len() >= size))
-    };
-    let (data, meta) = (open(paths.0, sizes.0)?, open(paths.1, sizes.1)?);
+    let (data, meta) = (File::open(paths.0).ok()?, File::open(paths.1).ok()?);
+    if data.metadata().ok()?.len() < sizes.0 || meta.metadata().ok()?.len() != sizes.1 {
+        return None;
+    }
     let mut found = vec![];
     read_at(meta.as_raw_fd(), 0, header.len(), &mut found)?;
     (found == header).then_some([data, meta])
