@@ -4,7 +4,7 @@
 
 The tests first run on a clean copy of the checkout, where they must pass. Each mutant then gets
 the tests of its area that have reached its statement. An endless loop counts as noticed. An
-endless wait does not, because a busy machine looks the same.
+endless wait does not, because a busy machine looks the same; the other files of tests then decide.
 """
 
 from __future__ import annotations
@@ -94,11 +94,16 @@ def try_mutant(copy: Path, mutant: Mutant, files: list[str]) -> str | None:
     mutated = Path(tempfile.mkdtemp(dir=copy)) / Path(mutant.module).name
     mutated.write_text(changed)
     name = ".".join(Path(mutant.module).with_suffix("").parts[1:])
-    work = partial(trials.run_mutated, name, mutated, tests)
-    status = trials.in_fork(copy, mutated.with_suffix(".log"), work)
+    left = tests
+    while True:
+        work = partial(trials.run_mutated, name, mutated, left)
+        if (status := trials.in_fork(copy, mutated.with_suffix(".log"), work)) != -signal.SIGALRM:
+            break
+        waiting = mutated.with_suffix(".running").read_text()
+        left = {test: cost for test, cost in left.items() if not test.startswith(waiting)}
     if status in NOTICED:
         return None
-    why = f"has no verdict (status {status})" if status else f"survives {len(tests)} tests"
+    why = f"has no verdict (status {status})" if status else f"survives {len(left)} tests"
     diff = list(difflib.unified_diff(source.splitlines(), changed.splitlines(), n=2))[3:]
     return "\n".join([f"{mutant.module}:{mutant.line} {why}", *diff, ""])
 

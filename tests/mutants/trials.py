@@ -23,7 +23,7 @@ OPTIONS = ["-xq", "-p", "pytest_timeout", "--timeout=0", "-p", "no:cacheprovider
 OPTIONS += ["-m", "not sim and not soak and not planted"]
 MEMORY_BYTES = 3 << 30
 IMPORT_CPU_S = 30
-WAIT_S = 300
+WAIT_S = 90
 DRIVER_FAILED = 99
 
 
@@ -73,7 +73,7 @@ def run_clean(files: list[str], modules: list[str]) -> int:
             return result
 
     with measurement.collect():
-        status = pytest.main([*OPTIONS, f"--timeout={WAIT_S}", *files], [Recorder()])
+        status = pytest.main([*OPTIONS, "--timeout=300", *files], [Recorder()])
     measurement.save()
     Path("costs.json").write_text(json.dumps(costs))
     return status
@@ -100,6 +100,7 @@ def run_mutated(module: str, mutated: Path, costs: dict[str, float]) -> int:
     sys.meta_path.insert(0, Finder())
     options = [*OPTIONS, "--tb=no", f"--basetemp={mutated.parent / 'tmp'}"]
     for file in dict.fromkeys(test.partition("::")[0] for test in costs):
+        mutated.with_suffix(".running").write_text(file)
         signal.setitimer(signal.ITIMER_PROF, IMPORT_CPU_S)
         status = pytest.main([*options, file], [Selection()])
         if status not in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED):
