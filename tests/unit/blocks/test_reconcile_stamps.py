@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from itertools import product
 from random import Random
+from typing import Any
 
 import pytest
 
@@ -283,3 +284,12 @@ def test_only_a_newer_report_cancels_a_deletion(world, stamp):
     world.manager.redundancy.removals.invalidate(node, what)
     world.change("a", world.RECEIVING, world.block(0, stamp=stamp))
     assert bool(node.invalidate) == (stamp <= what.gen_stamp)
+
+
+@pytest.mark.usefixtures("both_ways")
+def test_a_replica_from_the_future_waits_even_if_it_equals_its_block(world: Any) -> None:
+    world.add_node("a")
+    blocks = [world.add_block(stamp, stamp=stamp) for stamp in (1009, 1010, 1011)]
+    world.manager.reconciler.gen_stamp_seen = 1010
+    world.full_report("a", blocks)
+    assert [world.holders(one) for one in blocks] == [["a"], ["a"], []]

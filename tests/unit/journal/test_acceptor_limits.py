@@ -187,3 +187,12 @@ def test_a_long_journal_is_described_by_its_newest_segments() -> None:
         "17..17 finalized",
     ]
     assert parts[-1] == "307..310 in progress open"
+
+
+def test_a_purge_needs_no_open_segment() -> None:
+    acceptor = writing()
+    acceptor.abort_segment([])
+    assert accepts(
+        acceptor, "purge_logs", qjournal.PurgeLogsRequestProto(reqInfo=info(), minTxIdToKeep=307)
+    )
+    assert list(acceptor.state.segments) == [307]

@@ -154,3 +154,15 @@ async def test_a_peer_offers_the_old_segments_that_differ_and_the_newest(quorum:
     assert await peer.writer_silent_ms() > 0
     quorum.kill("1")
     assert await peer.writer_silent_ms() is None
+
+
+@simulated
+async def test_old_segments_are_compared_again_from_time_to_time(
+    quorum: Quorum, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hdfsd.journal.syncer.FULL_ROUND_EVERY", 3)
+    await miss_segments(quorum)
+    await quorum.start("3", sync_enabled=True, sync_interval_ms=1000)
+    await pause(4.5)
+    asked = [one.sinceTxId for _, method, one in quorum.calls if method.endswith("from_journal")]
+    assert asked[::2] == [0, 8, 8, 0, 8]

@@ -239,3 +239,16 @@ async def test_an_incomplete_rewind_fails(quorum: Quorum, digits: str, step: str
     quorum.disturb(digits, step)
     with pytest.raises((IOFault, QuorumLost), match="the test refuses"):
         await writer.discard_segments(TxId(6))
+
+
+@simulated
+async def test_a_copy_that_could_not_be_fetched_counts_again_if_it_is_needed(
+    quorum: Quorum,
+) -> None:
+    await write_unevenly(quorum)
+    quorum.disturb("3", "prepare_recovery", SILENT)
+    quorum.disturb("3", "accept_recovery")
+    bad_sectors = quorum.platter("1").file(OPEN_FILE).bad_sectors
+    quorum.disturb("1", "new_epoch", lambda: bad_sectors.symmetric_difference_update({0}))
+    new = quorum.journal()
+    assert (await new.recover(), new.epoch) == (9, 3)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 from copy import deepcopy
+from dataclasses import replace
 
 import pytest
 
@@ -230,3 +231,11 @@ async def test_health_and_usability_name_each_problem(quorum: Quorum) -> None:
     await quorum.start("1")
     assert (await problems(writes=False))[:2] == ["it is not formatted", ""]
     assert await writer.has_data()
+
+
+@simulated
+async def test_waiting_batches_are_joined_up_to_a_limit(quorum: Quorum) -> None:
+    sizes = replace(SETTINGS.sizes, joined_batch_bytes=len(frames(1, 3)) - 1)
+    writer = await quorum.writer(sizes=sizes)
+    await asyncio.gather(*(writer.write(TxId(t), 1, frames(t, t)) for t in range(1, 12)))
+    assert max(one.numTxns for _, method, one in quorum.calls if method == "journal") == 3
