@@ -185,6 +185,11 @@ class JournalChannel:
     def is_connected(self) -> bool:
         return self._client.connected
 
+    @property
+    def is_recovering(self) -> bool:
+        """Whether requests wait behind a recovery, whose download may have lost its source."""
+        return any(request.method == "acceptRecovery" for request in self._in_flight)
+
     def _identify(self, answer: Message) -> None:
         self.identity = identity_in(answer) or self._client.peer
         self.on_identity(self)

@@ -413,8 +413,9 @@ class QuorumWriter:
     ) -> None:
         """Ends this writer if a request waits for silent journals, although those that have failed
         are back and would complete a majority. They can take part only after a recovery, which also
-        shows if another writer has taken over. `outcome` returns whether a journal has carried the
-        request out, or None while it is silent."""
+        shows if another writer has taken over. A journal that is stuck in the last recovery counts
+        as failed. `outcome` returns whether a journal has carried the request out,
+        or None while it is silent."""
         if self.patience_ms is None:
             return
         await asyncio.sleep(self.patience_ms / 1000)
@@ -422,7 +423,8 @@ class QuorumWriter:
         try:
             while True:
                 for channel in self._journals:
-                    if outcome(channel) is False and channel not in probes:
+                    needs_epoch = outcome(channel) is False or channel.is_recovering
+                    if needs_epoch and channel not in probes:
                         probes[channel] = asyncio.ensure_future(self._until_answering(channel))
                 back = [channel for channel, probe in probes.items() if probe.done()]
                 served = [channel for channel in self._journals if outcome(channel)]

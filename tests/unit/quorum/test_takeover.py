@@ -10,6 +10,7 @@ from hdfsd.base.errors import InvariantBroken, IOFault, QuorumLost
 from hdfsd.base.ids import Epoch, TxId
 from hdfsd.editlog.files import inprogress_name
 from hdfsd.journal.effects import NoteCommitted, PersistPromise
+from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
 from hdfsd.quorum.restore_point import RESTORED_EPOCH
 from hdfsd.sim.journals import CURRENT_DIR
 from tests.support.edit_frames import frames
@@ -106,6 +107,23 @@ async def test_a_slow_journal_that_is_needed_costs_no_epoch(quorum: Quorum, step
     quorum.disturb("2", step, 5)
     new = quorum.journal()
     assert (await new.recover(), new.epoch) == (9, 2)
+
+
+@simulated
+async def test_a_writer_does_not_wait_behind_the_download_of_a_recovery(quorum: Quorum) -> None:
+    """The recovery has ended without the third JournalNode, whose source then vanishes (Q7)."""
+    await write_unevenly(quorum)
+    fabric = quorum.world.fabric
+    fabric.cut(fabric.resolve("jn1"), fabric.resolve("jn3"))
+    quorum.disturb("3", "prepare_recovery")
+    new = ReconnectingWriter(quorum.journal, 60_000)
+    assert await new.recover() == 9
+    await new.start_segment(TxId(10))
+    quorum.faults.clear()
+    quorum.power_off("1")
+    await asyncio.wait_for(new.write(TxId(10), 1, frames(10, 10)), BEFORE_ANY_TIME_OUT_S)
+    assert all(quorum.finalized(one).endswith(frames(10, 10)) for one in "23")
+    await new.close()
 
 
 @pytest.mark.parametrize("fault", ["vanishes", "is damaged"])
