@@ -63,7 +63,7 @@ def start_pytest(processes: Processes, directory: Path, tests: str, *options: st
     (directory / "test_it.py").write_text(tests)
     variables = ["env", "-C", directory, f"TMPDIR={directory}/temporary"]
     variables.append("PYTEST_DISABLE_PLUGIN_AUTOLOAD=")
-    command = [sys.executable, "-m", "pytest", "-p", "no:hypothesispytest", "-q", *options]
+    command = [sys.executable, "-m", "pytest", "-pno:hypothesispytest", "-pno:zarr", "-q", *options]
     return processes.start("pytest", [*variables, *command])
 
 
