@@ -36,6 +36,7 @@ def record(cluster: Any) -> ClusterRecord:
 
 
 @pytest.mark.parametrize("key", [row.key for row in JAVA_ROWS])
+@pytest.mark.soak
 def test_each_row_works_the_daemons(client: JavaClient, record: ClusterRecord, key: str) -> None:
     daemons = [entry.process.pid for entry in record.running.values()]
     rate = client.measure(key, daemons, 0, 0)

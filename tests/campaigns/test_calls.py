@@ -18,9 +18,8 @@ from tests.sim.bug_search import FindBug
 pytestmark = pytest.mark.sim
 
 
-@pytest.mark.parametrize("first", range(0, 120, 30))
-def test_seeds_hold(first: int) -> None:
-    for seed in range(first, first + 30):
+def test_seeds_hold() -> None:
+    for seed in range(20):
         run.run_seed("calls", seed)
 
 

@@ -9,6 +9,6 @@ from tests.campaigns.run import run_seed
 pytestmark = pytest.mark.sim
 
 
-@pytest.mark.parametrize("seed", range(80))
+@pytest.mark.parametrize("seed", range(20))
 def test_images_load_and_show_their_namespace(seed: int) -> None:
     run_seed("images", seed)

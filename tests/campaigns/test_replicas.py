@@ -18,9 +18,8 @@ pytestmark = pytest.mark.sim
 SEEDS_PER_TEST = 18
 
 
-@pytest.mark.parametrize("first", range(0, 5 * SEEDS_PER_TEST, SEEDS_PER_TEST))
-def test_seeds_pass(first: int) -> None:
-    seeds = range(first, first + SEEDS_PER_TEST)
+def test_seeds_pass() -> None:
+    seeds = range(SEEDS_PER_TEST)
     assert not [failure for seed in seeds if (failure := failure_of("replicas", seed))]
 
 

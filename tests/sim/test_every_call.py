@@ -22,7 +22,9 @@ def test_the_story_has_calls_of_every_kind_on_every_journal() -> None:
             assert result.calls[journal, kind] > 10
 
 
-@pytest.mark.parametrize("journal", JOURNALS)
+@pytest.mark.parametrize(
+    "journal", [JOURNALS[0], *(pytest.param(one, marks=pytest.mark.soak) for one in JOURNALS[1:])]
+)
 def test_every_call(journal: str) -> None:
     failed = {}
     points = [point for point in singles() if point.journal == journal]

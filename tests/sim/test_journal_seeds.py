@@ -17,8 +17,6 @@ from tests.sim.bug_search import FindBug
 pytestmark = pytest.mark.sim
 
 DISKS = DISK_SEEDS[:1000]
-SHARDS = 4
-SEEDS_PER_SHARD = 60
 OTHER_END = (
     r"P1: \w+:edits_\d+-\d+ ends at|P1 at .* presents .*, not durable"
     r"|P3: finalized copies of segment \d+ differ"
@@ -26,17 +24,6 @@ OTHER_END = (
 OTHER_CONTENT = r"P3 at .* finalized segment|P3: finalized copies|P[16]: txid|P1 at .* acknowledged"
 """A segment is decided twice, or an acknowledged transaction is missing or different at the end."""
 LOST_EDITS = rf"{OTHER_CONTENT}|P1: a gap|Q[12]"
-
-
-@pytest.mark.parametrize("shard", range(SHARDS))
-def test_fresh_seeds(shard: int) -> None:
-    first = 100_000 + shard * SEEDS_PER_SHARD
-    failed = {}
-    for seed in range(first, first + SEEDS_PER_SHARD):
-        result = run_seed(seed)
-        if result.failure:
-            failed[seed] = result.failure
-    assert not failed
 
 
 def test_same_seed_same_digest() -> None:

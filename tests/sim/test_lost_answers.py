@@ -164,7 +164,11 @@ def killed_at(place: int, search: Search) -> Trap:
     return trap
 
 
-@pytest.mark.parametrize("search", [Search.IN_TURN, Search.HEDGED], ids=lambda s: s.name)
+@pytest.mark.parametrize(
+    "search",
+    [Search.IN_TURN, pytest.param(Search.HEDGED, marks=pytest.mark.soak)],
+    ids=lambda s: s.name,
+)
 def test_a_kill_in_front_of_each_message(search: Search) -> None:
     executed = 0
     for place in range(1, PLACES_MAX):

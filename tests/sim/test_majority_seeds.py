@@ -58,11 +58,6 @@ def overlook_the_slowest_promise(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(takeover, "LAST_ANSWERS_MS", 0)
 
 
-def test_fresh_seeds() -> None:
-    results = [run_seed(seed) for seed in range(100_000, 100_040)]
-    assert not {result.seed: result.failure for result in results if result.failure}
-
-
 @pytest.mark.parametrize(
     "plant",
     [

@@ -18,7 +18,9 @@ ROUNDS = 3
 
 
 @pytest.mark.parametrize("busy", [True, False], ids=["busy", "idle"])
-@pytest.mark.parametrize("gap_ms", [5_000, 1_000, 200, 20, 1])
+@pytest.mark.parametrize(
+    "gap_ms", [200, 1, *(pytest.param(gap, marks=pytest.mark.soak) for gap in (5_000, 1_000, 20))]
+)
 def test_the_active_survives_a_rolling_restart(gap_ms: int, busy: bool) -> None:
     world = SimWorld(f"rolling restart {gap_ms} {busy}")
     cluster = Cluster(world, QUICK, session_ms=300, restart_ms=300)

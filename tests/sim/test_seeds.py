@@ -1,4 +1,4 @@
-"""Some hundred seeds that were not examined before.
+"""A seed repeats its run exactly. `make sim` runs many seeds.
 
 Failing seeds are not kept, because every change to the mix of faults changes their meaning.
 Instead, the faulty component gets a test, or the bug is planted.
@@ -6,7 +6,6 @@ Instead, the faulty component gets a test, or the bug is planted.
 
 from __future__ import annotations
 
-import gc
 import subprocess
 import sys
 
@@ -15,21 +14,6 @@ import pytest
 from hdfsd.sim.cluster_seeds import run_seed
 
 pytestmark = pytest.mark.sim
-
-SHARDS = 8
-SEEDS_PER_SHARD = 30
-
-
-@pytest.mark.parametrize("shard", range(SHARDS))
-def test_fresh_seeds(shard: int) -> None:
-    first = 1_000 + shard * SEEDS_PER_SHARD
-    failed = {}
-    for seed in range(first, first + SEEDS_PER_SHARD):
-        result = run_seed(seed)
-        if result.failure:
-            failed[seed] = result.failure
-        gc.collect()
-    assert not failed
 
 
 @pytest.mark.parametrize("seed", [2, 5, 11, 23])

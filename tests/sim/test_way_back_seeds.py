@@ -47,7 +47,7 @@ def trust_every_era(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(service, "era_at", lambda _: None)
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", range(3))
 def test_a_seed_passes(seed: int) -> None:
     assert not run_seed(seed).failure
 

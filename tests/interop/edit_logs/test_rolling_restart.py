@@ -15,6 +15,7 @@ pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
 BACK = "is back and can take part in a new segment"
 
 
+@pytest.mark.soak
 def test_the_active_goes_on(hadoop: Hadoop) -> None:
     kinds = ONE_OF_OURS | dict.fromkeys(("jn0", "jn1", "jn2"), HADOOP)
     cluster = MixedCluster(hadoop, kinds, {"dfs.ha.log-roll.period": "-1"})

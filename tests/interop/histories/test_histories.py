@@ -32,6 +32,12 @@ def histories(oracle: Oracle) -> list[History]:
     return [oracle.record(oracle.root / str(seed), seed) for seed in range(SEEDS)]
 
 
+def test_the_first_seeds(oracle: Oracle) -> None:
+    for seed in range(12):
+        assert check(oracle.record(oracle.root / f"first{seed}", seed), oracle).faults == [], seed
+
+
+@pytest.mark.soak
 def test_consecutive_seeds(oracle: Oracle, histories: list[History]) -> None:
     verdicts = {history.seed: check(history, oracle) for history in histories}
     assert {seed: verdict.faults for seed, verdict in verdicts.items() if verdict.faults} == {}
@@ -40,6 +46,7 @@ def test_consecutive_seeds(oracle: Oracle, histories: list[History]) -> None:
     assert notes.count("the loader repaired image") > 0.05 * SEEDS
 
 
+@pytest.mark.soak
 def test_a_leaked_block_is_found(histories: list[History], monkeypatch: pytest.MonkeyPatch) -> None:
     update = NameNodeState._update_blocks
 

@@ -233,6 +233,7 @@ def _read_everywhere(world: World, data: bytes, path: Path) -> bool:
         return True  # The corrupt replica is deleted; its replacement has another path.
 
 
+@pytest.mark.soak
 def test_either_datanode_opens_the_directory_of_the_other(world: World) -> None:
     data = noise(2_000_000, seed=5)
     world.put("/ours", data)

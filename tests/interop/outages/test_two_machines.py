@@ -53,8 +53,9 @@ def until_writing(clients: JavaClients, without: str = "") -> None:
 
 @pytest.mark.parametrize(
     ("kind", "options"),
-    [(FormerSite, ()), pytest.param(InitSite, CHECKED_BY_CLIENTS, marks=pytest.mark.soak)],
+    [(FormerSite, ()), (InitSite, CHECKED_BY_CLIENTS)],
 )
+@pytest.mark.soak
 def test_two_pauses_and_a_partial_cut(
     tmp_path: Path, kind: type[InitSite], options: Sequence[str]
 ) -> None:

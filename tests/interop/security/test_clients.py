@@ -57,7 +57,7 @@ def assert_all_answer(clients: Mapping[str, OtherClient], command: str, answer: 
     "cluster",
     [
         pytest.param(("authentication", {}), id="authentication"),
-        pytest.param(("integrity", ALLOWED), id="integrity"),
+        pytest.param(("integrity", ALLOWED), id="integrity", marks=pytest.mark.soak),
         pytest.param(("privacy", ALLOWED), id="privacy"),
         pytest.param(
             ("privacy,integrity,authentication", ALLOWED), id="all", marks=pytest.mark.soak

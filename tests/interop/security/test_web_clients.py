@@ -57,6 +57,7 @@ def test_requests_kerberos_works_through_a_failover(secure: MiniCluster, gateway
     assert ask(gateway, "read", "direct") == "200 one"
 
 
+@pytest.mark.soak
 def test_one_java_client_works_through_a_failover(
     secure: MiniCluster, gateway: int, hadoop: Hadoop
 ) -> None:

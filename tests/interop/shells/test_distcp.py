@@ -28,9 +28,9 @@ OLD_MS = 1_000_000_000_000
 IN_GATE = (
     "-prbugpcaxt @/src @/new",
     "-update -append -delete -filters filters @/src @/dst",
-    "-update -diff s1 s2 @/src @/copy",
 )
 IN_SOAK = (
+    "-update -diff s1 s2 @/src @/copy",
     "@/src @/new",
     "@/src @/dst",
     "@/src/* @/dst",

@@ -186,7 +186,8 @@ def cut_off_everywhere(first: Pair, *, promotes: bool) -> None:
             pair.assert_equal()
 
 
-@pytest.mark.parametrize("promotes", [False, pytest.param(True, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("promotes", [False, True])
+@pytest.mark.soak
 def test_a_round_may_end_after_any_call(pair: Pair, promotes: bool) -> None:
     cut_off_everywhere(pair, promotes=promotes)
 
@@ -220,9 +221,8 @@ def test_random_changes_with_interrupted_rounds(pair: Pair, rounds: int, seed: i
         pair.assert_equal()
 
 
-@pytest.mark.parametrize(
-    ("kills", "seed"), [(4, 4), pytest.param(8, FRESH_SEED, marks=pytest.mark.soak)]
-)
+@pytest.mark.parametrize(("kills", "seed"), [(4, 4), (8, FRESH_SEED)])
+@pytest.mark.soak
 def test_kills_of_the_mirror_and_of_daemons(
     clusters: dict[str, Cluster], pair: Pair, kills: int, seed: int
 ) -> None:

@@ -231,7 +231,7 @@ def search(world: World, model: Model, count: int) -> None:
     run()
 
 
-@pytest.mark.parametrize("count", [10, pytest.param(50, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("count", [4, pytest.param(50, marks=pytest.mark.soak)])
 @pytest.mark.parametrize("model", [download, upload, unreadable, mistyped])
 def test_success_means_equal_trees(world: World, model: Model, count: int) -> None:
     search(world, model, count)

@@ -166,6 +166,7 @@ def test_pinned_replicas_stay(tmp_path: Path) -> None:
         assert places(cluster, "/pinned").count(first) == BLOCKS
 
 
+@pytest.mark.soak
 def test_lists_of_targets_and_the_web_server(
     tmp_path: Path, processes: Processes, page: Any
 ) -> None:

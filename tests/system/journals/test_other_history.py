@@ -204,6 +204,7 @@ def test_a_recovered_namenode_does_not_follow_an_intact_one(tmp_path: Path) -> N
 
 
 @pytest.mark.interop
+@pytest.mark.soak
 def test_the_images_of_a_hadoop_with_old_files_are_refused(
     hadoop_lib: Path, tmp_path: Path
 ) -> None:

@@ -111,6 +111,7 @@ def findings(cluster: MiniCluster) -> list[dict[str, str]]:
     return list(json.loads(cluster.run("doctor", "--json", *IGNORE_SPACE).stdout)["findings"])
 
 
+@pytest.mark.soak
 def test_a_removed_project_is_replayed_and_its_bug_costs_one_restart(
     start_own_cluster: StartCluster,
 ) -> None:

@@ -78,6 +78,7 @@ def test_the_commands_work(page: str, tmp_path: Path) -> None:
 
 @pytest.mark.interop
 @pytest.mark.parametrize("page", PAGES)
+@pytest.mark.soak
 def test_the_commands_work_with_hadoops_client(page: str, tmp_path: Path, hadoop_lib: Path) -> None:
     hadoop = tmp_path / "bin/hadoop"
     hadoop.parent.mkdir()

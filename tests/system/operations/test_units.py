@@ -104,6 +104,7 @@ def test_a_journalnode_outlasts_a_failed_mount_and_never_formats_its_mount_point
     assert sh("find /dead -type f") == ""
 
 
+@pytest.mark.soak
 def test_a_datanode_waits_for_a_late_disk_but_not_for_a_dead_one(sh: Shell) -> None:
     sh(
         f"{LATE_DISK}{DEAD_DISK} {INIT} -D dfs.datanode.failed.volumes.tolerated=-1"

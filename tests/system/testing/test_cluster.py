@@ -83,6 +83,7 @@ def test_a_cancelled_start_leaves_no_process(tmp_path: Path) -> None:
     assert processes_in(tmp_path) == {}
 
 
+@pytest.mark.soak
 def test_a_second_cluster_has_another_url_and_keeps_it() -> None:
     source, target = (Cluster(journalnodes=1, datanodes=1, settings=PATIENT) for _ in range(2))
     with source, target:

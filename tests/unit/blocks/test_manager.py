@@ -266,7 +266,9 @@ def draw(chance, kinds):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("first", range(0, SEEDS, 80))
+@pytest.mark.parametrize(
+    "first", [0, *(pytest.param(n, marks=pytest.mark.soak) for n in range(80, SEEDS, 80))]
+)
 def test_no_last_copy_is_deleted_and_all_heals(worlds, first):
     for seed in range(first, first + 80):
         draw_default_sizes(seed)

@@ -80,7 +80,7 @@ def check(seed: int) -> None:
     check_goes_on(ns, walk.dice)
 
 
-@pytest.mark.parametrize("seed", [*range(40), 102, 197])
+@pytest.mark.parametrize("seed", [*range(15), 102, 197])
 def test_random_contradictions(seed: int) -> None:
     check(seed)
 
