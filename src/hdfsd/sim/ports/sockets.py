@@ -112,8 +112,9 @@ class Socket(asyncio.Protocol):
         try:
             self._sockets.threads.call(self._connect(Address(*place), limit_ms))
         except ConnectFailed as error:
-            is_late = str(error).endswith(f"{limit_ms} ms")
-            raise (TimeoutError if is_late else ConnectionRefusedError)(str(error)) from None
+            if str(error).endswith(f"{limit_ms} ms"):
+                raise TimeoutError("timed out") from None  # A real socket has this text too.
+            raise ConnectionRefusedError(str(error)) from None
 
     async def _connect(self, address: Address, limit_ms: int) -> None:
         """Connects, unless a shutdown ends the attempt, as it does on Linux."""
