@@ -17,7 +17,7 @@ class PausedReads:
     is no lock, because finalizers call `take` too."""
 
     def __init__(self, on_keep: Callable[[], None] = lambda: None) -> None:
-        """With `on_keep`, the owner can schedule a `sweep`."""
+        """Each `keep` calls `on_keep`, so that the owner can schedule a `sweep`."""
         self._on_keep = on_keep
         self._reads: dict[object, tuple[Iterator[bytes], float]] = {}
 

@@ -1,4 +1,4 @@
-"""What a journal counts and keeps in memory while a writer and a reader use it."""
+"""These tests check the counters and the memory of a journal that has a writer and a reader."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the JournalNodes report about their writer. Early takeovers rely on it."""
+"""The JournalNodes report the state of their writer, on which early takeovers rely."""
 
 from __future__ import annotations
 
