@@ -22,7 +22,7 @@ PYTEST = $(BIN)/python -m pytest \
   $(if $(BASETEMP),--basetemp=$(BASETEMP)/$(shell echo $(JOB) | cksum | cut -c 1-6))
 TEST_FOLDERS := bench/tests tests
 # The files that use a marker. Every worker would otherwise collect all tests, only to drop most.
-marked = $(sort $(shell grep -srlE --include='test_*.py' 'mark\.$(1)\b' $(TEST_FOLDERS)))
+marked = $(sort $(shell grep -srlE --include='test_*.py' 'mark\.$(1)\b|\b$(1)_after\b' $(TEST_FOLDERS)))
 # All tests of a file run in one worker, and files start in the order of tests/conftest.py.
 SPREAD := --dist loadfile --no-loadscope-reorder
 # Tests of clusters mostly wait, so there are more of them at a time than processors.
@@ -58,7 +58,7 @@ SOAK_PYTEST = HDFSD_SOAK_SEED=$(or $(HDFSD_SOAK_SEED),$(SOAK_SEED)) $(PYTEST) --
 PLANTED_FILES = $(sort $(call marked,planted) $(call marked,sim))
 PYTHON_CLUSTER_TESTS := tests/system/failover/test_failover.py tests/system/clients/test_hdfs_native.py
 PYTHON_TESTS := $(addprefix tests/unit/,wire editlog rpc namenode standby journal datanode) \
-  tests/golden tests/formats
+  tests/golden tests/formats tests/system/failover/test_failover.py
 MUTANTS ?= 200
 APPS ?= tests/apps
 APPLICATIONS := $(foreach name,pyspark hbase spark flink hive iceberg,$(HADOOP)/apps/$(name)/.complete)
@@ -356,7 +356,7 @@ compiled test-compiled:
 # These two targets test without the native extension: a real cluster, then the packages that use it.
 test-python-cluster: $(READY)
 	HDFSD_NATIVE=0 $(PYTEST) -q -n $(or $(PROCESSES),2) $(SPREAD) -m "not slow and not soak" \
-	  $(PYTHON_CLUSTER_TESTS)
+	  -k "again_and_again or hdfs_native" $(PYTHON_CLUSTER_TESTS)
 
 test-python: test-python-cluster
 	HDFSD_NATIVE=0 $(PYTEST) -q -n $(WORKERS) $(SPREAD) -m "not sim and not slow" $(PYTHON_TESTS)

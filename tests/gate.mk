@@ -1,21 +1,24 @@
-# The jobs of the gate, which .ci/run starts with `make -j`. Each is one process of pytest that
-# collects only its own files, and the next job begins as soon as any other has ended.
+# The jobs of the gate, which .ci/run starts with `make -j`. Each collects only its own files, and
+# the next job begins as soon as any other has ended.
 
 TEST_FILES := $(sort $(shell find $(TEST_FOLDERS) -name 'test_*.py' 2>/dev/null))
-# These tests start clusters. Each of their folders is a job.
-CLUSTER_FILES := $(filter tests/interop/% tests/system/% bench/tests/%,$(TEST_FILES))
+# These tests start clusters. `make gate/FOLDER` repeats one of their folders.
+CLUSTER_FILES := $(filter tests/formats/% tests/interop/% tests/system/% bench/tests/%,$(TEST_FILES))
 CLUSTER_JOBS := $(patsubst %/,gate/%,$(sort $(dir $(CLUSTER_FILES))))
 IN_GATE := not (apps or chaos or soak or planted)
 in_folder = $(foreach file,$(TEST_FILES),$(if $(filter $(1)/,$(dir $(file))),$(file)))
 # pytest exits with 5 if all tests of a folder belong to the release check.
 gate_tests = @$(PYTEST) -q -m "$(IN_GATE) and not sim" $(filter-out $(QUICK_FILES),$(1)) || [ $$? = 5 ]
 
-.PHONY: gate-tests gate-computations gate/unit gate/other $(CLUSTER_JOBS)
+.PHONY: gate-tests gate-computations gate/clusters gate/unit gate/other $(CLUSTER_JOBS)
 
-# The long jobs begin first. The unit tests also keep the number of Hadoop's clusters at a time low.
-gate-tests: test gate/unit $(CLUSTER_JOBS) gate/other test-python-cluster
+gate-tests: gate/clusters test gate/unit gate/other test-python-cluster
 
 gate-computations: test-sim lint lint-rust sim sim-blocks sim-journal
+
+# Tests of clusters often wait, so this job has more workers than there are processors.
+gate/clusters:
+	$(call gate_tests,-n $(shell expr 2 \* $$(nproc) - 1) $(SPREAD) $(CLUSTER_FILES))
 
 gate/unit:
 	$(call gate_tests,$(filter tests/unit/%,$(TEST_FILES)))

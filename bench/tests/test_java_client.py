@@ -44,6 +44,7 @@ def test_each_row_works_the_daemons(client: JavaClient, record: ClusterRecord, k
     assert 0 < rate.p50_ms <= rate.p99_ms
 
 
+@pytest.mark.soak
 def test_each_thread_has_its_own_connection(
     client: JavaClient, record: ClusterRecord, need_program: Any
 ) -> None:
@@ -54,6 +55,7 @@ def test_each_thread_has_its_own_connection(
     assert sockets.count(f"pid={client.pid},") in (THREADS, 2 * THREADS)
 
 
+@pytest.mark.soak
 def test_a_wrong_result_fails_the_row(client: JavaClient, cluster: Any) -> None:
     client.measure("java_summary", [], 0, 0)
     extra = "/bench/java/tree/extra"
@@ -63,6 +65,7 @@ def test_a_wrong_result_fails_the_row(client: JavaClient, cluster: Any) -> None:
     assert cluster.hdfsd("dfs", "-rm", extra).returncode == 0
 
 
+@pytest.mark.soak
 def test_the_jit_compilers_of_a_jvm_are_found(client: JavaClient) -> None:
     client.measure("java_stat", [], 0, 0)
     assert sum(compiler_times([client.pid]).values()) > 0

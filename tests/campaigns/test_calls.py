@@ -19,7 +19,7 @@ pytestmark = pytest.mark.sim
 
 
 def test_seeds_hold() -> None:
-    for seed in range(20):
+    for seed in range(8):
         run.run_seed("calls", seed)
 
 

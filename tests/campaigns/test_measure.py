@@ -28,6 +28,7 @@ def reached(directory: Path, source: str, *numbers: int) -> measure.Reached:
 
 
 @pytest.mark.parametrize(("numbers", "percent"), [((1,), 50), ((1, -1), 100)])
+@pytest.mark.soak
 def test_branches_are_counted(tmp_path: Path, numbers: tuple[int, ...], percent: int) -> None:
     found = reached(tmp_path, SIGN, *numbers)
     assert (found.percent, found.missed_batch_lines) == (percent, {})

@@ -9,6 +9,7 @@ import shutil
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
+from itertools import cycle
 from pathlib import Path
 from typing import Any
 
@@ -148,11 +149,17 @@ def test_striped_files_zones_and_a_changed_journal_open(
     assert fs.cat_file("/zone/striped/new") == b"new"
 
 
+def recorded_backups() -> Iterator[object]:
+    """Yields every kind of backup of every version. The gate restores one of each version, and
+    takes the kinds in turn."""
+    for archive, in_gate in zip(sorted(HERE.glob(f"*/{copies.ARCHIVE}")), cycle(copies.BACKUPS)):
+        for backup in copies.BACKUPS:
+            marks = () if backup == in_gate else pytest.mark.soak
+            yield pytest.param(archive, backup, id=f"{archive.parent.name}-{backup}", marks=marks)
+
+
 @pytest.mark.system
-@pytest.mark.parametrize("backup", copies.BACKUPS)
-@pytest.mark.parametrize(
-    "archive", sorted(HERE.glob(f"*/{copies.ARCHIVE}")), ids=lambda p: p.parent.name
-)
+@pytest.mark.parametrize(("archive", "backup"), list(recorded_backups()))
 def test_a_backup_is_restored_and_its_mirror_continues(
     archive: Path, backup: str, tmp_path: Path, start_own_cluster: Callable[..., Any]
 ) -> None:

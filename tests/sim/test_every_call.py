@@ -25,6 +25,7 @@ def test_the_story_has_calls_of_every_kind_on_every_journal() -> None:
 @pytest.mark.parametrize(
     "journal", [JOURNALS[0], *(pytest.param(one, marks=pytest.mark.soak) for one in JOURNALS[1:])]
 )
+@pytest.mark.soak
 def test_every_call(journal: str) -> None:
     failed = {}
     points = [point for point in singles() if point.journal == journal]

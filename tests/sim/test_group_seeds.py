@@ -95,6 +95,7 @@ def test_a_leftover_copy_is_not_spoiled_in_place_of_the_unit_beside_it(monkeypat
     pytest.fail("no seed spoiled a unit while a leftover copy existed")
 
 
+@pytest.mark.soak
 def test_some_ordinary_seeds_have_striped_files_and_repeat_exactly():
     def run_twice(seed):
         first = run_seed(seed)

@@ -31,6 +31,7 @@ from hdfsd.sim.blocks.system import simulated_system
 from hdfsd.sim.ports.file_calls import FileCalls
 from hdfsd.sim.ports.world import Process, SimWorld
 from hdfsd.wire.messages import client_namenode as pb
+from tests.soak.seeds import soak_after
 
 pytestmark = pytest.mark.sim
 
@@ -153,7 +154,7 @@ class Story:
             self.faults.add(f"{call.__name__} pauses for too long")
 
 
-@pytest.mark.parametrize("seed", range(SEEDS))
+@pytest.mark.parametrize("seed", soak_after(range(SEEDS), 1))
 @pytest.mark.parametrize("kind", HANGS)
 def test_clients_go_on(kind: str, seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     assert Story(kind, seed, monkeypatch).faults == set()

@@ -18,13 +18,14 @@ from hdfsd.sim.ports.coordination import LockService, SimCoordination
 from hdfsd.sim.ports.disk import SimDisk, SimFile
 from tests.sim import planted
 from tests.sim.bug_search import FindBug
+from tests.soak.seeds import soak_after
 
 pytestmark = pytest.mark.sim
 
 WITH_PACKET_LOSS = range(4, 600, 6)
 
 
-@pytest.mark.parametrize("first", [0, 1], ids=["one fault at a time", "all faults"])
+@pytest.mark.parametrize("first", soak_after([0, 1], 1), ids=["one fault at a time", "all faults"])
 def test_seeds_hold_and_locks_are_seized(first: int) -> None:
     seized = 0
     for seed in range(first, 200, 2):

@@ -14,6 +14,7 @@ from hdfsd.rpc.terms import Terms
 from hdfsd.sim.role_seeds import run_seed
 from tests.sim.bug_search import FindBug
 from tests.sim.planted import Plant, go_on_whoever_wrote_meanwhile
+from tests.soak.seeds import soak_after
 
 pytestmark = pytest.mark.sim
 
@@ -49,7 +50,7 @@ def observe_without_catching_up(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(CurrentReads, "wait", lambda *_: None)
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", soak_after(range(6), 2))
 def test_a_seed_passes(seed: int) -> None:
     assert not run_seed(seed).failure
 

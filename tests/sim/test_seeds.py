@@ -12,11 +12,12 @@ import sys
 import pytest
 
 from hdfsd.sim.cluster_seeds import run_seed
+from tests.soak.seeds import soak_after
 
 pytestmark = pytest.mark.sim
 
 
-@pytest.mark.parametrize("seed", [2, 5, 11, 23])
+@pytest.mark.parametrize("seed", soak_after([2, 5, 11, 23], 1))
 def test_same_seed_same_digest(seed: int) -> None:
     """Twice in this process, and once in another with different hashes."""
     digest = run_seed(seed).digest

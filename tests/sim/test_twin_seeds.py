@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.soak.seeds import soak_after
 from tests.support.twin_seeds import (
     compare_calls,
     compare_coded_jobs,
@@ -14,10 +15,7 @@ from tests.support.twin_seeds import (
 pytestmark = [pytest.mark.sim, pytest.mark.usefixtures("extension")]
 
 
-@pytest.mark.parametrize(
-    "first",
-    [100, 110, 120, *(pytest.param(n, marks=pytest.mark.soak) for n in range(130, 250, 10))],
-)
+@pytest.mark.parametrize("first", soak_after(range(100, 250, 10), 1))
 def test_replies_edits_and_state_are_equal(first: int) -> None:
     natively = [compare_replay(seed, compare_calls(seed)) for seed in range(first, first + 10)]
     assert any(natively)

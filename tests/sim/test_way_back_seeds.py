@@ -13,6 +13,7 @@ from hdfsd.sim.way_back_seeds import run_seed
 from hdfsd.web.namenode.image_transfer import ImageTransfer
 from tests.sim.bug_search import FindBug
 from tests.sim.planted import Plant
+from tests.soak.seeds import soak_after
 
 pytestmark = pytest.mark.sim
 
@@ -47,7 +48,7 @@ def trust_every_era(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(service, "era_at", lambda _: None)
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", soak_after(range(3), 1))
 def test_a_seed_passes(seed: int) -> None:
     assert not run_seed(seed).failure
 

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Iterable
+
+import pytest
 
 from tests.soak.budget import SEED
 
@@ -12,3 +15,9 @@ FRESH_SEED = int(os.environ.get(SEED, "1000"))
 
 def fresh_seeds(count: int) -> range:
     return range(FRESH_SEED, FRESH_SEED + count)
+
+
+def soak_after(values: Iterable[object], count: int) -> list[object]:
+    """Returns a test's parameters. The gate runs the first `count`, and the rest are soak tests."""
+    listed = list(values)
+    return listed[:count] + [pytest.param(one, marks=pytest.mark.soak) for one in listed[count:]]

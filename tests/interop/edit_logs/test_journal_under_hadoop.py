@@ -35,6 +35,7 @@ def paths(listing: str) -> list[str]:
     [pytest.param("false", marks=pytest.mark.soak), "true"],
     ids=["finished-segments", "in-progress-tailing"],
 )
+@pytest.mark.soak
 def test_files_outlive_the_active_namenode(hadoop: Hadoop, tailing: str) -> None:
     kinds = dict.fromkeys(JOURNALS, HDFSD) | {"nn1": HADOOP, "nn2": HADOOP}
     overrides = {"dfs.ha.tail-edits.in-progress": tailing, "dfs.ha.log-roll.period": "120s"}
@@ -127,6 +128,7 @@ async def take_over(cluster: JournalNodes, *, last_txid: int) -> None:
     ],
     ids=["hadoop", "change-hands-1", "change-hands-2"],
 )
+@pytest.mark.soak
 def test_our_writer_on_hadoops_journals(
     hadoop_lib: Path, tmp_path: Path, before: list[str], after: list[str]
 ) -> None:

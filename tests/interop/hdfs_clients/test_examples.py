@@ -67,6 +67,7 @@ def test_the_pytest_example(checkout: Path) -> None:
     assert "1 passed" in run(checkout / "examples/pytest", sys.executable, "-m", "pytest")
 
 
+@pytest.mark.soak
 def test_the_go_example(checkout: Path, need_program: Callable[[str, str], str]) -> None:
     output = run(
         checkout / "examples/go", need_program("go", "golang-go"), "test", "-v", "-vet=off"
@@ -75,7 +76,7 @@ def test_the_go_example(checkout: Path, need_program: Callable[[str, str], str])
 
 
 def test_the_extension_and_the_junit_example(checkout: Path, maven: list[str]) -> None:
-    assert passed_in_each_module(run(checkout, *maven, "test", "-DexcludedGroups=soak")) == [10, 1]
+    assert passed_in_each_module(run(checkout, *maven, "test", "-DexcludedGroups=soak")) == [6, 1]
 
 
 @pytest.mark.soak

@@ -40,6 +40,7 @@ def kill_active(cluster: Any) -> None:
     )
 
 
+@pytest.mark.soak
 def test_three_kills_without_an_error(hadoop: Hadoop, cluster: Any) -> None:
     writer = JavaWriter(hadoop, cluster.conf_dir)
     for _ in range(KILLS):

@@ -123,6 +123,7 @@ def clients_for(layout: Layout) -> list[str]:
     [SMALL, *(pytest.param(layout, marks=pytest.mark.soak) for layout in BUILT_IN.values())],
     ids=lambda layout: layout.name,
 )
+@pytest.mark.soak
 def test_every_length_with_every_number_of_missing_units(hadoop: Hadoop, layout: Layout) -> None:
     lengths = lengths_of(layout)
     data = random.Random(1).randbytes(lengths[-1])

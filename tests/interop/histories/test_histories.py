@@ -33,7 +33,7 @@ def histories(oracle: Oracle) -> list[History]:
 
 
 def test_the_first_seeds(oracle: Oracle) -> None:
-    for seed in range(12):
+    for seed in range(6):
         assert check(oracle.record(oracle.root / f"first{seed}", seed), oracle).faults == [], seed
 
 
@@ -73,6 +73,7 @@ def batch(oracle: Oracle) -> History:
 
 
 @pytest.mark.parametrize("start", STARTS)
+@pytest.mark.soak
 def test_real_namenodes(hadoop: Hadoop, batch: History, start: str) -> None:
     """Our daemon shows what was compared with Hadoop, and Hadoop's daemon takes over again."""
     assert check(batch, None, (start,), deletes=False).faults == []

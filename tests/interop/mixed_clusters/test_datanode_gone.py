@@ -33,6 +33,7 @@ def write(cluster: MixedCluster, path: str) -> None:
         target.write(CONTENT)
 
 
+@pytest.mark.soak
 def test_writers_are_not_sent_to_a_datanode_that_has_ended(cluster: MixedCluster) -> None:
     shell = cluster.shell
     shell.must("dfs", "-put", "file", "/before")

@@ -95,6 +95,7 @@ def federation(new_hadoop: NewHadoop) -> Iterator[Federation]:
         yield made
 
 
+@pytest.mark.soak
 def test_equal_block_ids_stay_apart(federation: Federation) -> None:
     assert len(list(federation.directory("dn1").rglob("blk_1073741825"))) == 2
     federation.assert_intact("/f", "a", "b")

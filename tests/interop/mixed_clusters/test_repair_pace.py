@@ -13,6 +13,7 @@ BLOCKS, GROUPS, UNIT_BYTES = 60, 12, 1 << 20
 POLICY = "XOR-2-1-1024k"
 
 
+@pytest.mark.soak
 def test_our_datanode_does_most_of_the_work_and_hadoops_keeps_its_pace(hadoop: Hadoop) -> None:
     kinds = {"nn": HDFSD, "dn0": HDFSD, "dn1": HADOOP, "dn2": HADOOP}
     with RepairCluster(hadoop, kinds, {"dfs.heartbeat.interval": "3"}) as cluster:

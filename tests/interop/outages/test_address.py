@@ -169,6 +169,7 @@ def demand_client_certificates(conf: Path) -> None:
     file.write_text(file.read_text().replace("</configuration>", added))
 
 
+@pytest.mark.soak
 def test_only_the_other_namenode_learns_who_is_connected(site: SiteWithAddress) -> None:
     site.process("m1", "tickler").wait_for_port(8017)
     tickler = site.machines.hosts["m1"], 8017

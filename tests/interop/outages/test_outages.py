@@ -21,6 +21,7 @@ pytestmark = [
 ]
 
 
+@pytest.mark.soak
 def test_no_call_fails_when_the_machine_of_the_active_namenode_is_lost(tmp_path: Path) -> None:
     cause = replace(CAUSES["active-power"], leader=None, is_repaired=False)
     with InitSite(tmp_path) as site:

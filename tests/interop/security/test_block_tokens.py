@@ -46,6 +46,7 @@ def cluster(new_hadoop: NewHadoop) -> Iterator[MixedCluster]:
 
 
 @pytest.mark.parametrize("namenode", ["nn1", "nn2"])
+@pytest.mark.soak
 def test_every_client_writes_to_both_datanodes_and_reads(
     cluster: MixedCluster, namenode: str
 ) -> None:

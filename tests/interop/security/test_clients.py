@@ -56,7 +56,7 @@ def assert_all_answer(clients: Mapping[str, OtherClient], command: str, answer: 
 @pytest.mark.parametrize(
     "cluster",
     [
-        pytest.param(("authentication", {}), id="authentication"),
+        pytest.param(("authentication", {}), id="authentication", marks=pytest.mark.soak),
         pytest.param(("integrity", ALLOWED), id="integrity", marks=pytest.mark.soak),
         pytest.param(("privacy", ALLOWED), id="privacy"),
         pytest.param(

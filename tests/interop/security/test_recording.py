@@ -16,7 +16,10 @@ pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
 
 
 @pytest.mark.usefixtures("kerberos", "network_namespaces", "hadoop_lib")
-@pytest.mark.parametrize(("level", "is_visible"), [("privacy", False), ("integrity", True)])
+@pytest.mark.parametrize(
+    ("level", "is_visible"),
+    [("privacy", False), pytest.param("integrity", True, marks=pytest.mark.soak)],
+)
 def test_only_privacy_hides_names_and_contents(
     processes: Processes, tmp_path: Path, level: str, is_visible: bool
 ) -> None:

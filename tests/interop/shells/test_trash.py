@@ -114,6 +114,7 @@ def servers(new_hadoop: NewHadoop) -> Iterator[tuple[Path, Path]]:
         yield theirs.conf, own.conf
 
 
+@pytest.mark.soak
 def test_the_same_with_either_shell_and_server(servers: tuple[Path, Path], hadoop: Hadoop) -> None:
     theirs, own = servers
     with java(hadoop, theirs) as run:

@@ -13,6 +13,7 @@ pytestmark = [pytest.mark.interop, pytest.mark.slow]
 CLIENTS = (HADOOP, HDFSD, "hdfs-native")
 
 
+@pytest.mark.soak
 def test_a_short_block_in_the_middle_of_a_snapshot_does_not_grow(hadoop: Hadoop) -> None:
     with running_server(hadoop, HDFSD) as cluster:
         shell = cluster.shell_of(HDFSD)

@@ -19,6 +19,7 @@ def take_snapshot(cluster: MiniCluster, name: str) -> None:
     ask_active(cluster, "createSnapshot", request)
 
 
+@pytest.mark.soak
 def test_a_failover_at_the_limits_of_the_counters(old_cluster: MiniCluster) -> None:
     request = security.GetDelegationTokenRequestProto(renewer="yarn")
     issued = [

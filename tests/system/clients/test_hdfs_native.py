@@ -58,6 +58,7 @@ def test_sizes_around_a_block(client: Client, size: int) -> None:
     assert read_whole(client, path) == data
 
 
+@pytest.mark.soak
 def test_300_mb(client: Client) -> None:
     chunks = [os.urandom(BLOCK_BYTES - 7) for _ in range(16)]
     written, count = hashlib.sha256(), 0

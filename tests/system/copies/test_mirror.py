@@ -34,7 +34,7 @@ from hdfsd.mirror.rounds import Rounds
 from hdfsd.mirror.state import NeedsOperator, Step
 from hdfsd.mirror.target import RULES, Target, snapshots_of
 from hdfsd.testing import Cluster
-from tests.soak.seeds import FRESH_SEED
+from tests.soak.seeds import FRESH_SEED, soak_after
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mini_cluster import PATIENT
 from tests.support.real.ports import free_ports
@@ -210,6 +210,7 @@ def test_those_cuts_find_a_step_that_is_not_stored(
 @pytest.mark.parametrize(
     ("rounds", "seed"), [(10, 10), pytest.param(40, FRESH_SEED, marks=pytest.mark.soak)]
 )
+@pytest.mark.soak
 def test_random_changes_with_interrupted_rounds(pair: Pair, rounds: int, seed: int) -> None:
     dice = random.Random(seed)
     for _ in range(rounds):
@@ -241,7 +242,8 @@ def test_kills_of_the_mirror_and_of_daemons(
 
 
 @pytest.mark.parametrize(
-    "moment", ["between rounds", "after a crash", "before its copy", "after its copy"]
+    "moment",
+    soak_after(["between rounds", "after a crash", "before its copy", "after its copy"], 2),
 )
 def test_a_changed_target_stops_the_mirror(pair: Pair, moment: str) -> None:
     put(pair.source, {"a": b"from the source"})
@@ -358,6 +360,7 @@ def test_zones_striped_files_and_open_files(clusters: dict[str, Cluster], pair: 
     pair.assert_equal()
 
 
+@pytest.mark.soak
 def test_a_new_zone_as_the_target(clusters: dict[str, Cluster], pair: Pair) -> None:
     for line in ("key create own", "dfs -mkdir /own", "crypto -createZone -keyName own -path /own"):
         output_of(run_hdfsd(*line.split(), env=clusters["west"].env))
@@ -380,6 +383,7 @@ def test_a_copy_and_its_mirror_with_kerberos(tmp_path: Path) -> None:
     assert printed.split() == list(map(str, range(30)))
 
 
+@pytest.mark.soak
 def test_the_drill_of_the_manual(clusters: dict[str, Cluster], tmp_path: Path) -> None:
     def follow(title: str) -> str:
         (block,) = (one for one in blocks_of("docs/operators/mirror.md") if one.title == title)

@@ -22,6 +22,7 @@ def must(cluster: Cluster, line: str) -> str:
     return output_of(run_hdfsd(*line.split(), env=cluster.env))
 
 
+@pytest.mark.soak
 def test_a_round_waits_until_the_target_has_the_key() -> None:
     def once(code: int) -> str:
         done = run_hdfsd("mirror", "--once", "/data", target, env=east.env)

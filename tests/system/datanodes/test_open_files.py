@@ -48,6 +48,7 @@ def send(cluster: MiniCluster, writer: Process, path: str, pieces: int) -> int:
     return int(wait_for(f"piece {pieces} of {path}", visible))
 
 
+@pytest.mark.soak
 def test_our_writer_keeps_its_pipeline_through_a_rolling_restart(cluster: MiniCluster) -> None:
     writers = {f"/rolling-{count}": put(cluster, f"/rolling-{count}", count) for count in (1, 3)}
     for number, name in enumerate(DATANODES, 1):

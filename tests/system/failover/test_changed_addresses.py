@@ -65,6 +65,7 @@ def site(
         yield made
 
 
+@pytest.mark.soak
 def test_service_ports_are_added_and_then_a_namenode_moves(site: ElectedSite) -> None:
     active = site.wait_for_election()
     site.stop(OTHER[active], active)

@@ -76,6 +76,7 @@ def test_a_journalnode_killed_while_the_active_dies(cluster: MiniCluster) -> Non
     assert_journals_agree(cluster)
 
 
+@pytest.mark.soak
 def test_a_journalnode_frozen_while_the_active_dies(cluster: MiniCluster) -> None:
     with Watch(cluster) as watch, writing(cluster, seed=3) as work:
         watch.wait_for_states("ACTIVE", "STANDBY")

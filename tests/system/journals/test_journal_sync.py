@@ -67,6 +67,7 @@ def wait_until_whole(cluster: MiniCluster, journal: str) -> None:
     wait_for(f"{journal} holds {sorted(wanted)}", whole)
 
 
+@pytest.mark.soak
 def test_a_journalnode_that_was_away_fetches_what_it_missed(cluster: MiniCluster) -> None:
     with Watch(cluster) as watch, writing(cluster, seed=1) as work:
         watch.wait_for_states("ACTIVE", "STANDBY")

@@ -11,6 +11,7 @@ import pytest
 from hdfsd.wire.messages import client_namenode as pb
 from hdfsd.wire.services import CLIENT_PROTOCOL
 from tests.interop.hadoop import HADOOP, HDFSD, NAMESERVICE, Hadoop, without_jars
+from tests.soak.seeds import soak_after
 from tests.support.real.commands import run_hdfsd
 from tests.support.real.namenode_pair import NameNodePair
 from tests.support.real.rpc_calls import call
@@ -107,7 +108,9 @@ def recover(pair: NameNodePair) -> None:
         pair.client("nn1").delete(path, True)
 
 
-@pytest.mark.parametrize("way_back", [roll_back, salvage, recover], ids=lambda way: way.__name__)
+@pytest.mark.parametrize(
+    "way_back", soak_after([roll_back, salvage, recover], 1), ids=lambda way: way.__name__
+)
 def test_a_namenode_with_old_files_stays_out(
     tmp_path: Path, way_back: Callable[[NameNodePair], None]
 ) -> None:

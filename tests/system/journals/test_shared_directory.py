@@ -37,6 +37,7 @@ def verified(cluster: MiniCluster, shared: Path) -> Any:
     return found
 
 
+@pytest.mark.soak
 def test_the_active_killed_again_and_again(cluster: MiniCluster, shared: Path) -> None:
     with Watch(cluster) as watch, writing(cluster) as work:
         work.wait_for_more()

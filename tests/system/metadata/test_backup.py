@@ -71,6 +71,7 @@ def next_millisecond() -> str:
     return str(wait_for("the clock", lambda: (time := now()) > past and time))
 
 
+@pytest.mark.soak
 def test_without_ha_a_deletion_is_undone_although_a_checkpoint_has_it(tmp_path: Path) -> None:
     with SingleSite(tmp_path, KEEPS_BLOCKS | {"dfs.replication": 1}) as site:
         site.create()

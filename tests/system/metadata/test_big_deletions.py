@@ -78,6 +78,7 @@ def test_the_next_active_frees_the_rest(cluster: MiniCluster) -> None:
     wait_for("nothing of it comes back", lambda: inodes(cluster) == {before})
 
 
+@pytest.mark.soak
 def test_a_snapshot_shows_deleted_files_before_and_after_a_failover(cluster: MiniCluster) -> None:
     before = max(inodes(cluster))
     make_tree(cluster)

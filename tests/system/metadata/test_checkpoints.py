@@ -101,6 +101,7 @@ def assert_saved(cluster: MiniCluster) -> None:
     assert wanted <= names
 
 
+@pytest.mark.soak
 def test_acknowledged_writes_survive_sigkill_of_all_processes(cluster: MiniCluster) -> None:
     for seed in (11, 12):
         with writing(cluster, seed=seed) as work:

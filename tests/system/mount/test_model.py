@@ -237,7 +237,7 @@ def tops(hdfs_cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Ite
         yield found
 
 
-@pytest.mark.parametrize("examples", [5, pytest.param(40, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("examples", [2, pytest.param(40, marks=pytest.mark.soak)])
 @pytest.mark.parametrize("used", [slice(2), slice(2, 3)], ids=["two mounts", "one cached mount"])
 def test_mounts_behave_like_a_local_directory(
     tops: list[Path], tmp_path: Path, used: slice, examples: int

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from hdfsd.testing import Cluster
+from tests.soak.seeds import soak_after
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mini_cluster import PATIENT
 from tests.support.real.mounts import is_mounted, mounted, shell
@@ -23,7 +24,7 @@ pytestmark = [pytest.mark.system, pytest.mark.usefixtures("fuse")]
 HDFS_CLUSTER = {"journalnodes": 1, "datanodes": 1}
 
 
-@pytest.mark.parametrize("is_secure", [False, True])
+@pytest.mark.parametrize("is_secure", soak_after([True, False], 1))
 def test_each_caller_has_only_their_own_rights(
     tmp_path: Path, request: pytest.FixtureRequest, is_secure: bool
 ) -> None:

@@ -56,6 +56,7 @@ def failing_with(number: int) -> Iterator[None]:
     assert errno.errorcode[raised.value.errno or 0] == errno.errorcode[number]
 
 
+@pytest.mark.soak
 def test_programs_work_across_a_failover(
     hdfs_cluster: Cluster, top: Path, tmp_path: Path, need_program: Callable[[str, str], str]
 ) -> None:

@@ -67,6 +67,7 @@ def test_every_address_is_open_when_up_returns(start_own_cluster: StartCluster) 
     assert closed == []
 
 
+@pytest.mark.soak
 def test_two_side_by_side(start_own_cluster: StartCluster) -> None:
     clusters = [start_own_cluster(*SMALL) for _ in range(2)]
     for number, cluster in enumerate(clusters):
@@ -161,6 +162,7 @@ def test_a_port_in_use_is_named(start_own_cluster: StartCluster, tmp_path: Path)
     cluster.must("dfs", "-mkdir", "/there")
 
 
+@pytest.mark.soak
 def test_a_half_formatted_directory_is_finished(start_own_cluster: StartCluster) -> None:
     cluster = start_own_cluster(*SMALL)
     cluster.down()
@@ -176,6 +178,7 @@ def test_a_half_formatted_directory_is_finished(start_own_cluster: StartCluster)
     cluster.must("dfs", "-mkdir", "/d")
 
 
+@pytest.mark.soak
 def test_a_standby_without_its_image_is_bootstrapped(start_own_cluster: StartCluster) -> None:
     cluster = start_own_cluster(*SMALL)
     cluster.must("dfs", "-mkdir", "/d")

@@ -73,6 +73,7 @@ def shown(hosts: BootedHosts, name: str, daemon: str, field: str) -> str:
     return hosts.must(name, f"systemctl show --value -p {field} hdfsd@{daemon}").strip()
 
 
+@pytest.mark.soak
 def test_the_guide_leads_to_a_cluster_that_fails_over(hosts: BootedHosts) -> None:
     for name in NAMES:
         hosts.must(name, INSTALL_CHECKOUT)

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.soak.seeds import soak_after
 from tests.support.real.commands import run_hdfsd
 from tests.system.page_commands import ROOT, blocks_of, commands_of, files_of
 
@@ -71,7 +72,7 @@ def run(page: str, directory: Path, *, with_hadoop: bool = False, path: str = ""
 
 
 @pytest.mark.system
-@pytest.mark.parametrize("page", [*PAGES, TESTING_PAGE])
+@pytest.mark.parametrize("page", soak_after([*PAGES, TESTING_PAGE], 1))
 def test_the_commands_work(page: str, tmp_path: Path) -> None:
     run(page, checkout(tmp_path / "hdfsd"))
 

@@ -151,7 +151,7 @@ RECIPES = (
     ),
     Recipe(page="users/distcp", then="hdfsd dfs -cat /copy/a.csv", prints="^year,sum$"),
     Recipe(page="users/mount", sections=("Mounting HDFS",), prints="^hdfs/greeting:hello$"),
-    Recipe(page="users/fsspec", prints=r"hello(?s:.*)2026(?s:.*)2026", is_in_gate=True),
+    Recipe(page="users/fsspec", prints=r"hello(?s:.*)2026(?s:.*)2026"),
     Recipe(
         page="users/hdfs-urls",
         given=ICEBERG_TABLE,
@@ -238,7 +238,6 @@ RECIPES = (
         cluster=("--journalnodes=1", "--datanodes=6"),
         then="hdfsd ec -getPolicy -path /cold/2019.csv; hdfsd ec -getPolicy -path /cold",
         prints="^RS-3-2-1024k\nRS-4-2-256k$",
-        is_in_gate=True,
     ),
     Recipe(page="operators/failover", then="hdfsd haadmin -getServiceState nn2", prints="^active$"),
     Recipe(
@@ -246,7 +245,6 @@ RECIPES = (
         cluster=None,
         then="hdfsd dfs -cat hdfs://ns2/data/greeting",
         prints="^hello$",
-        is_in_gate=True,
     ),
     Recipe(
         page="operators/httpfs",

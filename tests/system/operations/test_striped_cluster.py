@@ -88,6 +88,7 @@ def test_doctor_explains_a_policy_that_is_too_wide(hdfs_cluster: Cluster) -> Non
     assert bean(cluster, "ECBlockGroupsState")["UsedEcPolicies"] == POLICY
 
 
+@pytest.mark.soak
 def test_a_lost_group_is_shown_everywhere(hdfs_cluster: Cluster, page: Page) -> None:
     cluster = hdfs_cluster
     cluster.fs.pipe_file("/lost", DATA)
@@ -129,6 +130,7 @@ def test_a_lost_group_is_shown_everywhere(hdfs_cluster: Cluster, page: Page) -> 
     assert saved == [DATA[:GROUP_BYTES], DATA[2 * GROUP_BYTES :]]
 
 
+@pytest.mark.soak
 def test_cluster_up_starts_a_datanode_for_each_unit(start_own_cluster: StartCluster) -> None:
     cluster = start_own_cluster("--erasure-coding", "RS-10-4-1024k").api
     assert len(cluster.datanodes) == 14

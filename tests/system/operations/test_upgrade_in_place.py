@@ -126,6 +126,7 @@ def test_a_namenode_and_its_children_outlive_their_installation(site: Site) -> N
 
 @pytest.mark.parametrize("commit", [pytest.param("52888e77", marks=pytest.mark.soak), "bbabd438"])
 @pytest.mark.parametrize("restarts", [False, pytest.param(True, marks=pytest.mark.soak)])
+@pytest.mark.soak
 def test_a_namenode_of_an_earlier_release_still_saves(
     site: Site, commit: str, restarts: bool
 ) -> None:

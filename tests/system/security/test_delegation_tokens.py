@@ -37,6 +37,7 @@ def refusal(env: dict[str, str], *words: str) -> str:
     return done.stderr.decode()
 
 
+@pytest.mark.soak
 def test_a_token_serves_through_a_failover_and_a_restart_until_it_is_cancelled(
     secure: Cluster, tmp_path: Path
 ) -> None:

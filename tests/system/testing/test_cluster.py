@@ -53,6 +53,7 @@ def test_a_cluster_changes_nothing_in_its_caller_and_leaves_nothing(tmp_path: Pa
     assert (list(tmp_path.iterdir()), processes_in(tmp_path)) == ([], {})
 
 
+@pytest.mark.soak
 def test_a_cluster_works_inside_an_event_loop_and_starts_again_with_its_data() -> None:
     async def use() -> None:
         async with Cluster(journalnodes=1, datanodes=1, settings=PATIENT) as cluster:
@@ -98,6 +99,7 @@ def test_a_second_cluster_has_another_url_and_keeps_it() -> None:
         assert target.start().fs.cat_file("hdfs://hdfsd-2/b") == b"hello"
 
 
+@pytest.mark.soak
 def test_the_list_of_excluded_datanodes_applies_and_outlasts_a_restart(tmp_path: Path) -> None:
     directory, settings = tmp_path / "a,${b}", PATIENT | {"dfs.replication": 1}
     with Cluster(directory=directory, journalnodes=1, datanodes=2, settings=settings) as cluster:

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.soak.seeds import soak_after
 from tests.support.real.processes import Process, Processes
 from tests.support.waiting import wait_for
 from tests.system.witnesses import processes_in
@@ -83,13 +84,14 @@ def test_a_failed_test_shows_warnings_and_its_faults_are_healed(
     assert "dn1 ended: killed by SIGKILL" in run.output().partition("Captured hdfsd warnings")[2]
 
 
+@pytest.mark.soak
 def test_each_worker_of_xdist_has_a_cluster(processes: Processes, tmp_path: Path) -> None:
     run = start_pytest(processes, tmp_path, PARALLEL, "-n", "2", "--dist", "each")
     assert run.wait() == 0, run.output()
     assert "2 passed" in run.output()
 
 
-@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM])
+@pytest.mark.parametrize("number", soak_after([signal.SIGKILL, signal.SIGTERM], 1))
 def test_nothing_is_left_after_pytest_is_killed(
     processes: Processes, tmp_path: Path, number: signal.Signals
 ) -> None:

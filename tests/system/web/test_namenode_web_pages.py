@@ -83,6 +83,7 @@ def test_the_broken_datanode_is_found(cluster: MiniCluster, page: Page) -> None:
     assert layout_problems(page) == []
 
 
+@pytest.mark.soak
 def test_disks_are_equally_full_on_all_pages(cluster: MiniCluster, page: Page) -> None:
     """Each disk has 1 % in blocks and 7 % in other files, and 64 % are reserved for root."""
     disk = {"capacity": 1000, "used": 10, "nonDfsUsedSpace": 70, "remaining": 280}
@@ -114,6 +115,7 @@ def test_disks_are_equally_full_on_all_pages(cluster: MiniCluster, page: Page) -
     page.unroute_all(behavior="ignoreErrors")
 
 
+@pytest.mark.soak
 def test_racks_and_misplaced_blocks(cluster: MiniCluster, page: Page) -> None:
     def with_misplaced_blocks(route: Route) -> None:
         answer = route.fetch().json()
@@ -138,6 +140,7 @@ def test_racks_and_misplaced_blocks(cluster: MiniCluster, page: Page) -> None:
     expect(page.locator("body")).to_contain_text(cluster.api.datanodes[1].rack)
 
 
+@pytest.mark.soak
 def test_the_progress_of_a_decommission(cluster: MiniCluster, page: Page, excluded: Path) -> None:
     """No other DataNode can take the replicas, so a block is done only when it needs no copy."""
 
@@ -243,6 +246,7 @@ def test_a_refusal_is_shown(cluster: MiniCluster, page: Page, tmp_path: Path) ->
     expect(page.locator("#uploads")).to_contain_text("not uploaded: Permission denied")
 
 
+@pytest.mark.soak
 def test_the_keyboard_is_enough(cluster: MiniCluster, page: Page) -> None:
     page.goto(address(cluster))
     page.keyboard.press("Tab")
@@ -258,6 +262,7 @@ def test_the_keyboard_is_enough(cluster: MiniCluster, page: Page) -> None:
     expect(more).to_be_focused()
 
 
+@pytest.mark.soak
 def test_a_closed_message_stays_away(cluster: MiniCluster, page: Page) -> None:
     page.goto(address(cluster))
     expect(page.locator("#overview .panel").first).to_be_visible()

@@ -64,6 +64,7 @@ def test_a_healthy_cluster_loses_its_datanode(start_own_cluster: StartCluster, p
     expect(verdict).to_contain_text("could not be checkedThis NameNode does not answer")
 
 
+@pytest.mark.soak
 def test_only_administrators_see_it_without_ha(tmp_path: Path, page: Page) -> None:
     guarded = {
         "hadoop.security.authorization": "true",

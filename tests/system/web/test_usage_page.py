@@ -119,6 +119,7 @@ def test_an_administrator_clicks_through_the_map(cluster: MiniCluster, page: Pag
     assert page.locator("#usage img").count() == 0
 
 
+@pytest.mark.soak
 def test_a_failed_report_disturbs_no_checkpoint(start_own_cluster: StartCluster) -> None:
     cluster = start_own_cluster("--datanodes", "1", "--journalnodes", "1")
     (image,) = Path(cluster.daemon("nn1").dirs[0], "current").glob("fsimage_*[0-9].md5")

@@ -11,6 +11,7 @@ from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
+from tests.soak.seeds import soak_after
 from tests.support.random_snapshots import Walk
 
 HEADER = ImageHeader(7, TxId(55))
@@ -27,7 +28,7 @@ def reloaded(image: bytes) -> Namespace:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", soak_after(range(30), 10))
 def test_snapshots_are_the_same_after_an_image(seed: int) -> None:
     walk = Walk(seed)
     with walk.operations_in_failures():

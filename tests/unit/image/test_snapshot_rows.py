@@ -9,7 +9,7 @@ import pytest
 
 from hdfsd.namespace.query import snapshot_diff, status
 from hdfsd.namespace.state.tree import Namespace
-from tests.soak.seeds import fresh_seeds
+from tests.soak.seeds import fresh_seeds, soak_after
 from tests.support.contradictions import (
     Records,
     View,
@@ -80,7 +80,7 @@ def check(seed: int) -> None:
     check_goes_on(ns, walk.dice)
 
 
-@pytest.mark.parametrize("seed", [*range(15), 102, 197])
+@pytest.mark.parametrize("seed", soak_after([102, 197, *range(15)], 6))
 def test_random_contradictions(seed: int) -> None:
     check(seed)
 

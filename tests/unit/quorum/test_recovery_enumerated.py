@@ -749,6 +749,7 @@ def _set(items: tuple[Any, ...], index: int, item: Any) -> tuple[Any, ...]:
             Model(epochs=3, txns=4, crashes=0),
             200_000,
             id="three-writers-four-txns",
+            marks=pytest.mark.soak,
         ),
         pytest.param(Model(epochs=2, txns=3, crashes=1), 50_000, id="crashes-at-effects"),
         pytest.param(Model(epochs=2, txns=1, overlapping=2, crashes=1), 20_000, id="two-at-once"),

@@ -15,6 +15,7 @@ from hdfsd.blocks.host_lists import HostEntry, HostLists
 from hdfsd.blocks.repair import redundancy
 from hdfsd.config.replicas.placement import PlacementPolicy
 from hdfsd.erasure.layout import BUILT_IN
+from tests.soak.seeds import soak_after
 from tests.support.sizes import kinds_of
 
 NODES = [f"{rack}{number}" for rack in "abcd" for number in range(4)]
@@ -133,7 +134,7 @@ def remove_singly(table, rows, kept):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", soak_after(range(12), 4))
 def test_a_random_history_has_the_same_effects_row_by_row(worlds, monkeypatch, set_sizes, seed):
     set_sizes(replica_batch=16)
     set_sizes(skimmed_blocks_step=100)

@@ -19,6 +19,7 @@ from hdfsd.image.usage.report import report, tree_of
 from hdfsd.namespace.state import usage as quota_usage
 from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
+from tests.soak.seeds import soak_after
 from tests.support.random_features import FeatureWalk
 from tests.support.random_snapshots import Walk
 from tests.support.steps import finished
@@ -41,7 +42,7 @@ def test_random_trees_with_snapshots(seed: int) -> None:
         check(image_of(walk.ns), walk.ns)
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", soak_after(range(10), 4))
 def test_random_trees_with_striped_and_open_files(seed: int) -> None:
     walk = FeatureWalk(seed)
     state = walk.rig.state
@@ -52,7 +53,7 @@ def test_random_trees_with_striped_and_open_files(seed: int) -> None:
         check(image_of(state.namespace), state.namespace)
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", soak_after(range(10), 4))
 def test_bytes_by_storage_type_are_those_that_quotas_count(seed: int) -> None:
     walk = FeatureWalk(seed, dfs__namenode__snapshot__max__limit="0")
     for _ in range(300):
@@ -73,7 +74,9 @@ def test_hadoops_images(path: Path) -> None:
     check(path.read_bytes(), ns)
 
 
-@pytest.mark.parametrize("name", ["fsimage_snapshots", "fsimage_striped", "fsimage_plain"])
+@pytest.mark.parametrize(
+    "name", soak_after(["fsimage_snapshots", "fsimage_striped", "fsimage_plain"], 1)
+)
 def test_damage_never_raises_a_foreign_error(name: str) -> None:
     whole, dice = (GOLDEN / name).read_bytes(), random.Random(name)
     refused = 0

@@ -28,6 +28,7 @@ from hdfsd.namespace.state.snapshot_history import Freed
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.namespace.state.usage import Use
 from hdfsd.sim.checkers import differences
+from tests.soak.seeds import soak_after
 from tests.support.random_snapshots import OWNER, Walk, apply_effects
 from tests.support.sizes import draw_default_sizes
 from tests.support.usage_from_scratch import check_usage, used_below
@@ -136,9 +137,7 @@ def image(ns: Namespace) -> bytes:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "seed", [*range(5), *(pytest.param(seed, marks=pytest.mark.sim) for seed in range(5, SEEDS))]
-)
+@pytest.mark.parametrize("seed", soak_after(range(SEEDS), 2))
 def test_freeing_in_steps_and_at_once_agree(seed: int) -> None:
     twins = Twins(seed)
     with twins.operations_in_failures():
@@ -148,7 +147,7 @@ def test_freeing_in_steps_and_at_once_agree(seed: int) -> None:
         twins.check_nothing_is_left()
 
 
-@pytest.mark.sim
+@pytest.mark.soak
 def test_something_waited_in_these_walks() -> None:
     waited: Counter[str] = Counter()
     for seed in range(SEEDS):

@@ -6,11 +6,12 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.editlog import ops
+from tests.soak.seeds import soak_after
 from tests.support.random_snapshots import Walk
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", soak_after(range(40), 12))
 def test_snapshots_show_what_was(seed: int) -> None:
     walk = Walk(seed)
     with walk.operations_in_failures():

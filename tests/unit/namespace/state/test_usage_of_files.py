@@ -9,7 +9,7 @@ import pytest
 
 from hdfsd.base import native
 from hdfsd.editlog import ops
-from tests.soak.seeds import fresh_seeds
+from tests.soak.seeds import fresh_seeds, soak_after
 from tests.support.fakes.served_namenode import ServedNameNode
 from tests.support.random_quotas import QuotaWalk, occupied, spaces_of_root
 from tests.support.random_snapshots import Walk
@@ -18,7 +18,7 @@ SEEDS = [*range(8), *(pytest.param(seed, marks=pytest.mark.soak) for seed in fre
 CHECKED = {"create", "mkdirs", "addBlock", "append", "truncate", "setReplication", "rename2"}
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("seed", soak_after(SEEDS, 3))
 def test_the_root_is_charged_for_the_blocks_of_random_edits(seed: int) -> None:
     walk = Walk(seed)
     for _ in range(8):
@@ -62,7 +62,7 @@ async def _play(seed: int, *, tight: bool) -> Counter[str]:
     return walk.refused
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("seed", soak_after(SEEDS, 3))
 @pytest.mark.slow
 def test_the_root_is_charged_for_the_blocks_of_random_calls(seed: int) -> None:
     asyncio.run(_play(seed, tight=False))

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.nio.file.Paths;
 import java.util.Arrays;
 import java.util.Scanner;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -27,6 +28,7 @@ class HdfsClusterTest {
   }
 
   @Test
+  @Tag("soak")
   @Timeout(240)
   void aKilledJvmLeavesNothing() throws Exception {
     String java = System.getProperty("java.home") + "/bin/java";

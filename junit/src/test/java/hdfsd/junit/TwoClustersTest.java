@@ -14,12 +14,14 @@ import org.apache.hadoop.fs.Path;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 
 /** A file is written during a fault, and then copied to other clusters. */
 @WithHdfs(journalnodes = 1)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("soak")
 class TwoClustersTest {
   private static final Path FILE = new Path("hdfs://hdfsd/file");
   private static HdfsCluster source;
