@@ -184,7 +184,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The journal on {{ $labels.instance }} is incomplete."}
       - alert: HdfsdJournalsDiffer
-        expr: hdfsd_journal_divergent_segments > 0
+        expr: hdfsd_journal_divergent_segments > 0 or hdfsd_journal_diverged == 1
         labels: {severity: critical}
         annotations: {summary: "Finished edits on {{ $labels.instance }} differ from other JournalNodes."}
       - alert: HdfsdNoCheckpoint

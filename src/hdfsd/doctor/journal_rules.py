@@ -192,8 +192,17 @@ def journal_segment_damaged(cluster: Cluster) -> Iterator[Finding]:
 
 
 def journalnode_of_other_history(cluster: Cluster) -> Iterator[Finding]:
-    """Reports a JournalNode that has missed a way back in time, or has taken one alone (Q8)."""
+    """Reports a JournalNode that has missed a way back in time, or has taken one alone (Q8, Q9)."""
     for service in cluster.nameservices:
+        for node in service.journalnodes:
+            if node.own_bean().get("Diverged"):
+                yield critical(
+                    f"JournalNode {node.address}",
+                    f"{eras.OTHER_ERA}: journal directories were put back to older copies, and it"
+                    " may hold acknowledged edits that the others lack",
+                    "keep its directory, whose edits `hdfsd oev` shows. To go on without them,"
+                    f" {eras.CURE}",
+                )
         known = _eras(service)
         strays = eras.outvoted(known)
         is_settled = sum(map(_is_usable, service.journalnodes)) - len(strays) >= service.majority
@@ -322,7 +331,8 @@ def journalnode_learning(cluster: Cluster) -> Iterator[Finding]:
 def journalnode_behind(cluster: Cluster) -> Iterator[Finding]:
     for service, node, name in _each(cluster):
         # A JournalNode of another history never catches up, and has a rule of its own.
-        if not _is_usable(node) or node.address in eras.outvoted(_eras(service)):
+        is_out = node.own_bean().get("Diverged") or node.address in eras.outvoted(_eras(service))
+        if is_out or not _is_usable(node):
             continue
         excluded = _excluded(cluster, service, node)
         lag_txns = number(node.bean(), "CurrentLagTxns")

@@ -12,6 +12,7 @@ Each request of QJournalProtocol adds effects in the order in which they must be
 - J5 (P8): a batch is appended only if it contains the announced transactions with valid checksums.
 - J7 (P1): a segment with a transaction is not started again in the epoch that wrote it.
 - R4 (P1): a damaged segment is not presented to a recovery, and not finalized.
+- Q9 (P24): a writer whose lineage contradicts that of the journal changes no segment.
 
 Serial numbers must rise within an epoch. prepareRecovery answers with the accepted recovery if
 there is one, and acceptRecovery fetches the segment if its own copy is missing or ends elsewhere. A
@@ -22,6 +23,7 @@ batch that is already committed elsewhere.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from itertools import takewhile
 
 from hdfsd.base.errors import (
@@ -53,6 +55,7 @@ from hdfsd.journal.effects import (
     NoteCommitted,
     OpenSegment,
     PersistAccepted,
+    PersistLineage,
     PersistPromise,
     PersistSize,
     PersistWriterEpoch,
@@ -62,7 +65,18 @@ from hdfsd.journal.effects import (
 from hdfsd.journal.state import NO_EPOCH, Accepted, JournalState, Segment
 from hdfsd.quorum import eras
 from hdfsd.storage import upgrade_states as upgrade
-from hdfsd.storage.journal_members import OUTDATED, record_in, size_in
+from hdfsd.storage.journal_members import (
+    OUTDATED,
+    lineage_in,
+    record_in,
+    size_in,
+    with_lineage,
+)
+from hdfsd.storage.lineage import (
+    UNKNOWN,
+    Lineage,
+    contradiction,
+)
 from hdfsd.wire.messages import Message, hdfs_server, qjournal
 from hdfsd.wire.storage_info import from_storage_message
 
@@ -161,7 +175,7 @@ class Acceptor:
     def heartbeat(
         self, request: qjournal.HeartbeatRequestProto, effects: list[Effect]
     ) -> qjournal.HeartbeatResponseProto:
-        self._check_request(request.reqInfo, effects)
+        self._admit(request.reqInfo, effects)
         return qjournal.HeartbeatResponseProto()
 
     def new_epoch(
@@ -181,7 +195,7 @@ class Acceptor:
         self._promise(Epoch(request.epoch), effects)
         self.abort_segment(effects)
         newest = self._newest_with_transactions(effects)
-        reply = qjournal.NewEpochResponseProto()
+        reply = with_lineage(qjournal.NewEpochResponseProto(), self.state.lineage)
         if newest is not None:
             reply.lastSegmentTxId = newest.first_txid
         return reply
@@ -189,8 +203,10 @@ class Acceptor:
     def start_log_segment(
         self, request: qjournal.StartLogSegmentRequestProto, effects: list[Effect]
     ) -> qjournal.StartLogSegmentResponseProto:
-        self._check_request(request.reqInfo, effects)
+        self._admit(request.reqInfo, effects, decided_txid=request.txid - 1)
         self.keep_size(request, effects)
+        if not lineage_in(request.reqInfo):
+            self.keep_lineage(UNKNOWN, effects)  # This writer's timeline would be missing.
         first = TxId(request.txid)
         self.abort_segment(effects)
         self._check_startable(first, request.reqInfo.epoch)
@@ -216,7 +232,7 @@ class Acceptor:
     def finalize_log_segment(
         self, request: qjournal.FinalizeLogSegmentRequestProto, effects: list[Effect]
     ) -> qjournal.FinalizeLogSegmentResponseProto:
-        self._check_request(request.reqInfo, effects)
+        self._admit(request.reqInfo, effects, decided_txid=request.endTxId)
         first, last = TxId(request.startTxId), TxId(request.endTxId)
         if first == self.open_first:
             self._check_written_end(first, last, effects)
@@ -252,7 +268,7 @@ class Acceptor:
     def purge_logs(
         self, request: qjournal.PurgeLogsRequestProto, effects: list[Effect]
     ) -> qjournal.PurgeLogsResponseProto:
-        self._check_request(request.reqInfo, effects)
+        self._admit(request.reqInfo, effects)
         keep = TxId(request.minTxIdToKeep)
         effects.append(PurgeBelow(keep, self.open_first))
         for segment in list(takewhile(lambda s: s.first_txid < keep, self.state.segments.values())):
@@ -266,7 +282,7 @@ class Acceptor:
     def prepare_recovery(
         self, request: qjournal.PrepareRecoveryRequestProto, effects: list[Effect]
     ) -> qjournal.PrepareRecoveryResponseProto:
-        self._check_request(request.reqInfo, effects)
+        self._admit(request.reqInfo, effects)
         self._check_caught_up()
         self.abort_segment(effects)
         first = TxId(request.segmentTxId)
@@ -293,7 +309,7 @@ class Acceptor:
     def accept_recovery(
         self, request: qjournal.AcceptRecoveryRequestProto, effects: list[Effect]
     ) -> qjournal.AcceptRecoveryResponseProto:
-        self._check_request(request.reqInfo, effects)
+        self._admit(request.reqInfo, effects)
         self._check_caught_up()
         self.abort_segment(effects)
         wanted = request.stateToAccept
@@ -346,6 +362,7 @@ class Acceptor:
         for segment in doomed:
             effects.append(SetAside(segment, ".trash"))
             del self.state.segments[segment.first_txid]
+        self.keep_lineage(UNKNOWN, effects)
         self.state.committed = TxId(start - 1)
         effects.append(NoteCommitted(self.state.committed))
         self.durable_txid = self.state.highest_txid
@@ -471,6 +488,32 @@ class Acceptor:
         if size.stored > self.state.size:
             effects.append(PersistSize(size.stored))
             self.state.size = size.stored
+
+    def _admit(
+        self, info: qjournal.RequestInfoProto, effects: list[Effect], decided_txid: int = 0
+    ) -> None:
+        """Checks a writer's request other than a batch, and stores its lineage (Q9). The request
+        shows that the log up to `decided_txid` is final."""
+        self.check_ready()
+        own, theirs = self.state.lineage, lineage_in(info)
+        if (why := contradiction(own, theirs)) or (own.has_diverged and not theirs):
+            self.keep_lineage(replace(own, has_diverged=True), effects)
+            raise IOFault(
+                f"This journal has another history than the writer: {why or 'it has diverged'}."
+                f" Run `hdfsd doctor` ; journal id: {self.journal_id}"
+            )
+        self._check_request(info, effects)
+        if theirs:
+            self.keep_lineage(own.merged(theirs.with_decided(decided_txid)), effects)
+
+    def keep_lineage(self, lineage: Lineage, effects: list[Effect]) -> None:
+        """Stores a lineage. A majority has promised its epoch, so this journal promises it too."""
+        if lineage.epoch > self.state.promised:
+            self._check_era(Epoch(lineage.epoch))
+            self._promise(Epoch(lineage.epoch), effects)
+        if lineage != self.state.lineage:
+            effects.append(PersistLineage(lineage))
+            self.state.lineage = lineage
 
     def _check_caught_up(self) -> None:
         if self.state.learn_until is not None:

@@ -3,7 +3,8 @@ them.
 
 A segment that is finalized on any JournalNode is decided (Q2). It may be copied whatever the state
 of the local copy, except for the segment that is being written. If two finalized copies differ or
-overlap, at least one is wrong: that is reported and never repaired.
+overlap, at least one is wrong: that is reported and never repaired, and the peers that have such
+a copy give no later segments either.
 
 A journal that lost its disk has lost its promises and acknowledgements. If it voted at once, a
 transaction that only it and one other journal had acknowledged could be dropped. So it is formatted
@@ -19,7 +20,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import accumulate, pairwise
 
-from hdfsd.base.ids import Address, Epoch, StorageInfo, TxId
+from hdfsd.base.ids import INVALID_TXID, Address, Epoch, StorageInfo, TxId
 from hdfsd.journal.maintenance import AdoptStorage
 from hdfsd.journal.state import JournalState, Place, Segment
 from hdfsd.quorum.restore_point import RESTORED_EPOCH
@@ -39,6 +40,8 @@ class PeerView:
     committed: TxId
     """The peer's committed txid, or INVALID_TXID if it has none."""
     http_url: str
+    confirmed_txid: TxId = INVALID_TXID
+    """The committed txid again, if the peer has it from a writer and not from its file."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,10 +86,14 @@ def plan(
                 ends = offers.setdefault(segment.first_txid, {})
                 ends.setdefault(segment.last_txid, []).append(address)
     wanted, divergent, finalized = [], [], _Finalized(ours.values())
+    doubted: set[Address] = set()
     for first in sorted(offers):
         cause = _conflict(first, offers[first], finalized)
         if cause is not None:
             divergent.append(cause)
+            for last, holders in offers[first].items():
+                if finalized.overlapping(first, last) != [(first, last)]:
+                    doubted.update(holders)
             continue
         (last,) = offers[first]
         mine = ours.get(first)
@@ -96,7 +103,8 @@ def plan(
             # The open segment will be finalized here soon, or this journal rejoined after the
             # peer's segment had started.
             continue
-        wanted.append(Wanted(Segment(first, last, True), tuple(offers[first][last])))
+        if sources := tuple(one for one in offers[first][last] if one not in doubted):
+            wanted.append(Wanted(Segment(first, last, True), sources))
     return SyncPlan(tuple(wanted), tuple(divergent))
 
 

@@ -10,6 +10,9 @@ from dataclasses import dataclass
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import Epoch, StorageInfo, TxId
 from hdfsd.journal.state import NO_EPOCH, Accepted, Place, Segment
+from hdfsd.storage.lineage import (
+    Lineage,
+)
 from hdfsd.wire.messages import Message
 
 
@@ -21,6 +24,11 @@ class PersistPromise:
 @dataclass(frozen=True, slots=True)
 class PersistPlace:
     place: Place
+
+
+@dataclass(frozen=True, slots=True)
+class PersistLineage:
+    lineage: Lineage
 
 
 @dataclass(frozen=True, slots=True)
@@ -201,6 +209,7 @@ Effect = (
     | PersistWriterEpoch
     | PersistPlace
     | PersistSize
+    | PersistLineage
     | NoteCommitted
     | OpenSegment
     | Append

@@ -23,6 +23,10 @@ from hdfsd.journal.effects import (
 from hdfsd.journal.state import NO_EPOCH, JournalState, Place, Segment
 from hdfsd.quorum import eras
 from hdfsd.storage import upgrade_states as upgrade
+from hdfsd.storage.lineage import (
+    Lineage,
+    contradiction,
+)
 from hdfsd.wire.messages import Message, qjournal
 from hdfsd.wire.storage_info import from_storage_message
 
@@ -71,6 +75,19 @@ class CorrectCommitted:
     txid: TxId
 
 
+@dataclass(frozen=True, slots=True)
+class FollowPeer:
+    """A request to take over what a peer knows, which must precede any copy of its segments."""
+
+    lineage: Lineage
+    confirmed_txid: TxId
+
+
+@dataclass(frozen=True, slots=True)
+class MarkDiverged:
+    """A request to record that a majority of the JournalNodes contradicts this journal."""
+
+
 def format_journal(
     acceptor: Acceptor, request: qjournal.FormatRequestProto, effects: list[Effect]
 ) -> qjournal.FormatResponseProto:
@@ -108,6 +125,29 @@ def format_journal(
 
 
 # These functions handle the requests of the syncer.
+
+
+def follow_peer(acceptor: Acceptor, request: FollowPeer, effects: list[Effect]) -> Message:
+    acceptor.check_ready()
+    state, theirs = acceptor.state, request.lineage
+    if why := contradiction(state.lineage, theirs):
+        raise IllegalState(f"A peer has another history: {why}")
+    # A journal without a lineage may have lost a newer one, up to the epoch that it has promised.
+    if theirs and (state.lineage or theirs.epoch >= state.promised):
+        merged = state.lineage.merged(theirs)
+        acceptor.keep_lineage(replace(merged, has_diverged=state.lineage.has_diverged), effects)
+    if request.confirmed_txid > state.committed and not acceptor.is_committed_confirmed:
+        # If this journal was put back, no recovery may now rely on it for a shorter log (Q10).
+        effects.append(NoteCommitted(request.confirmed_txid))
+        state.committed = request.confirmed_txid
+    return _DONE
+
+
+def mark_diverged(acceptor: Acceptor, request: MarkDiverged, effects: list[Effect]) -> Message:
+    acceptor.check_ready()
+    if acceptor.state.lineage:
+        acceptor.keep_lineage(replace(acceptor.state.lineage, has_diverged=True), effects)
+    return _DONE
 
 
 def install_segment(acceptor: Acceptor, request: InstallSegment, effects: list[Effect]) -> Message:

@@ -33,6 +33,7 @@ def survey(acceptor: Acceptor, request: Survey, effects: list[Effect]) -> Messag
     for segment in acceptor.in_order():
         if segment.finalized and not segment.damage:
             reply.manifest.logs.add(startTxId=segment.first_txid, endTxId=segment.last_txid)
+    members.with_lineage(reply, acceptor.state.lineage)
     status = replace(_status(acceptor.state), process=request.process)
     return members.attach(reply, acceptor.state.membership, asdict(status))
 

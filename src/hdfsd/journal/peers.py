@@ -9,7 +9,7 @@ from typing import Any
 from urllib.parse import quote, urlsplit
 
 from hdfsd.base.errors import ConnectFailed, HdfsdError, IOFault, JournalNotFormatted, NoSuchMethod
-from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Address, Epoch, StorageInfo, TxId
+from hdfsd.base.ids import INVALID_TXID, NAMENODE_LAYOUT_VERSION, Address, Epoch, StorageInfo, TxId
 from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.journal.catchup import PeerIdentity, PeerView
 from hdfsd.journal.state import Segment
@@ -18,7 +18,17 @@ from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.quorum.eras import era_in
 from hdfsd.rpc.client import RpcClient
-from hdfsd.storage.journal_members import WRITER_SILENCE, details_in, identity_in, record_in
+from hdfsd.storage.journal_members import (
+    CONFIRMED_TXID,
+    WRITER_SILENCE,
+    details_in,
+    identity_in,
+    lineage_in,
+    record_in,
+)
+from hdfsd.storage.lineage import (
+    UNKNOWN,
+)
 from hdfsd.storage.long_lists import in_steps
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import Message, qjournal
@@ -53,6 +63,8 @@ class Peer:
         """The identity of the JournalNode that has sent the last manifest (N3)."""
         self.era: int | None = None
         """The era in the last manifest (Q8)."""
+        self.lineage = UNKNOWN
+        """The lineage in the last manifest (Q9)."""
         self._sizes = sizes
         self._journal_id = journal_id
         self._http = http
@@ -75,7 +87,8 @@ class Peer:
             "getEditLogManifestFromJournal", request, deadline_ms=self._timeout_ms
         )
         self.identity = identity_in(reply) or self._inter.peer
-        self.era = era_in(reply)
+        self.era, self.lineage = era_in(reply), lineage_in(reply)
+        confirmed = details_in(reply).get(CONFIRMED_TXID)
         rows = reply.manifest.logs
         if len(rows) > MANIFEST_SEGMENTS_MAX:
             raise IOFault(f"{self.address}: the manifest has too many segments: {len(rows)}")
@@ -96,6 +109,7 @@ class Peer:
             highest_txid=TxId(highest),
             committed=TxId(int64(reply.manifest.committedTxnId)),
             http_url=self._http_url(reply.fromURL, reply.httpPort),
+            confirmed_txid=TxId(confirmed) if isinstance(confirmed, int) else INVALID_TXID,
         )
 
     async def identify(self) -> PeerIdentity:

@@ -13,7 +13,9 @@ from hdfsd.journal.maintenance import (
     AdoptStorage,
     CaughtUp,
     CorrectCommitted,
+    FollowPeer,
     InstallSegment,
+    MarkDiverged,
     VerifySegment,
 )
 from hdfsd.wire.messages import Message
@@ -21,6 +23,8 @@ from hdfsd.wire.messages import Message
 Request = (
     Message
     | InstallSegment
+    | FollowPeer
+    | MarkDiverged
     | AdoptStorage
     | CaughtUp
     | VerifySegment
@@ -46,6 +50,8 @@ REQUESTS: Mapping[str, Callable[[Acceptor, Any, list[Effect]], Message]] = {
     "survey": membership.survey,
     "store_membership": membership.store_membership,
     "join_journal": membership.join_journal,
+    "follow_peer": maintenance.follow_peer,
+    "mark_diverged": maintenance.mark_diverged,
     "install_segment": maintenance.install_segment,
     "adopt_storage": maintenance.adopt_storage,
     "caught_up": maintenance.caught_up,

@@ -10,7 +10,7 @@ from functools import partial
 from typing import TypeVar
 
 from hdfsd.base.errors import HdfsdError, InvariantBroken, IOFault, RemoteFault
-from hdfsd.base.ids import TxId
+from hdfsd.base.ids import INVALID_TXID, TxId
 from hdfsd.base.twins import restated_in
 from hdfsd.journal.journal import HostedJournal
 from hdfsd.journal.membership import Survey
@@ -19,12 +19,15 @@ from hdfsd.journal.state import Segment
 from hdfsd.quorum.eras import ERA, era_at
 from hdfsd.rpc.server import DEFERRED, Call, Deferred
 from hdfsd.storage.journal_members import (
+    CONFIRMED_TXID,
     LAST_TXID,
+    RESTARTED,
     WRITER_SILENCE,
     JournalSize,
     attach,
     details_in,
     with_identity,
+    with_lineage,
     with_size,
 )
 from hdfsd.storage.long_lists import in_steps
@@ -165,8 +168,9 @@ class JournalService:
                 httpPort=self._node.http_address.port,
                 fromURL=self._node.http_url,
             )
+            _with_past(journal, reply, {RESTARTED: journal.acceptor.next_txid == INVALID_TXID})
             reply.MergeFromString(IN_ORDER_MARK)
-            return _with_era(journal, reply)
+            return reply
 
         return self._ask(request.jid, answer)
 
@@ -217,7 +221,7 @@ class JournalService:
             reply = qjournal.GetJournaledEditsResponseProto(txnCount=count)
             if count:
                 reply.editLog = data
-            return _with_record(journal, reply)
+            return with_lineage(_with_record(journal, reply), journal.acceptor.state.lineage)
 
         return self._ask(request.jid, answer)
 
@@ -240,7 +244,8 @@ class JournalService:
         manifest: hdfs_server.RemoteEditLogManifestProto = reply.manifest
         manifest.committedTxnId = uint64(acceptor.state.committed)
         segments = acceptor.manifest(TxId(request.sinceTxId), request.inProgressOk)
-        _with_era(journal, reply)
+        confirmed = acceptor.state.committed if acceptor.is_committed_confirmed else INVALID_TXID
+        _with_past(journal, reply, {CONFIRMED_TXID: confirmed})
         sizes = self._node.sizes
 
         def add(some: Iterable[Segment]) -> Message:
@@ -281,9 +286,12 @@ def _with_record(journal: HostedJournal, reply: M) -> M:
     return with_identity(attach(reply, journal.acceptor.state.membership), journal.identity)
 
 
-def _with_era(journal: HostedJournal, reply: M) -> M:
-    era = era_at(journal.acceptor.state.promised)
-    return attach(_with_record(journal, reply), None, None if era is None else {ERA: era})
+def _with_past(journal: HostedJournal, reply: M, details: dict[str, object]) -> M:
+    """Adds the era and the lineage, by which the caller compares the journals (Q8, Q9)."""
+    state = journal.acceptor.state
+    if (era := era_at(state.promised)) is not None:
+        details = {**details, ERA: era}
+    return with_lineage(attach(_with_record(journal, reply), None, details), state.lineage)
 
 
 async def _open_and_ask(journal: HostedJournal, answer: Callable[[HostedJournal], T]) -> T:

@@ -8,6 +8,10 @@ from hdfsd.base.ids import INVALID_TXID, Epoch, StorageInfo, TxId
 from hdfsd.editlog.files import TXID_MAX
 from hdfsd.storage import upgrade_states as upgrade
 from hdfsd.storage.journal_members import Membership
+from hdfsd.storage.lineage import (
+    UNKNOWN,
+    Lineage,
+)
 
 NO_EPOCH = Epoch(0)
 
@@ -79,6 +83,7 @@ class JournalState:
     """The stored membership, or None if the set of JournalNodes was never changed."""
     size: int = 0
     """The number of JournalNodes, or 0 if no writer has found them through a shared name."""
+    lineage: Lineage = UNKNOWN
 
     def __post_init__(self) -> None:
         self.segments = dict(sorted(self.segments.items()))

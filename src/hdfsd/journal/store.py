@@ -38,6 +38,7 @@ from hdfsd.journal.effects import (
     NoteCommitted,
     OpenSegment,
     PersistAccepted,
+    PersistLineage,
     PersistPlace,
     PersistPromise,
     PersistSize,
@@ -55,6 +56,10 @@ from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import AppendFile, Disk, DiskLock, ReadFile
 from hdfsd.ports.http import HttpClient
 from hdfsd.storage import upgrade_states as upgrade
+from hdfsd.storage.lineage import (
+    LINEAGE_FILE,
+)
+from hdfsd.storage.lineage_file import read_lineage, write_lineage
 from hdfsd.storage.long_lists import select
 from hdfsd.storage.small_files import check_header, read_healed
 from hdfsd.storage.version_file import date_comment
@@ -164,6 +169,10 @@ class JournalStore:
         if await self._roll_forward(names, state):
             names = self._disk.list(self.current)
         await self._load_segments(names, state)
+        lineage = read_lineage(self._disk, self.current)
+        # The file is outdated if Hadoop or an earlier release has served a later writer.
+        if lineage.begun_epoch >= state.writer_epoch:
+            state.lineage = lineage.up_to(state.highest_txid)
         return state
 
     async def _heal_small_files(self) -> None:
@@ -330,6 +339,8 @@ class JournalStore:
                 await self._write_long(layout.LAST_PROMISED_EPOCH, epoch)
             case PersistPlace(place):
                 await self._write_place(place)
+            case PersistLineage(lineage):
+                await write_lineage(self._disk, self.current, lineage)
             case PersistSize(size):
                 await self._write_long(layout.SIZE, size)
             case PersistWriterEpoch(epoch):
@@ -355,6 +366,7 @@ class JournalStore:
                 source = f"{self.current}/{layout.fetched_name(first_txid, epoch)}"
                 await self._disk.rename(source, self._inprogress_path(first_txid))
             case PersistAccepted(accepted):
+                await self._make_paxos_directory()
                 await self._disk.write_atomic(
                     self._paxos_path(accepted.first_txid), layout.render_accepted(accepted)
                 )
@@ -470,10 +482,15 @@ class JournalStore:
         await self._inventory.change(self._inventory.content.without(firsts))
         for name in doomed:
             await self._disk.remove(f"{self.current}/{name}")
-        for name in self._disk.list(f"{self.current}/{layout.PAXOS}"):
-            first = layout.parse_accepted(name)
-            if first is not None and first < min_txid:
-                await self._disk.remove(f"{self.current}/{layout.PAXOS}/{name}")
+        for name in self._accepted_names(self.current):
+            if int(name.rpartition("/")[2]) < min_txid:
+                await self._disk.remove(f"{self.current}/{name}")
+
+    async def _make_paxos_directory(self) -> None:
+        """Creates the directory if it is missing. It is usually empty, so copies often lack it."""
+        if not self._disk.is_dir(directory := f"{self.current}/{layout.PAXOS}"):
+            self._disk.make_dirs(directory, self._mode)
+            await self._disk.sync_dir(self.current)
 
     async def _format(self, effect: Format) -> None:
         """Formats the journal. VERSION is written last, because it marks the journal as
@@ -595,6 +612,7 @@ class JournalStore:
             layout.LEARNING_UNTIL,
             layout.MEMBERS,
             layout.INVENTORY,
+            LINEAGE_FILE,
             layout.SIZE,
             *self._accepted_names(before),
         ]

@@ -20,13 +20,16 @@ from hdfsd.editlog.files import TXID_MAX
 from hdfsd.journal import catchup
 from hdfsd.journal.catchup import PeerView, Wanted
 from hdfsd.journal.journal import HostedJournal
-from hdfsd.journal.maintenance import CaughtUp, CorrectCommitted
+from hdfsd.journal.maintenance import CaughtUp, CorrectCommitted, FollowPeer, MarkDiverged
 from hdfsd.journal.node import JournalNode
 from hdfsd.journal.peers import Peer, reason_of
 from hdfsd.journal.state import JournalState
 from hdfsd.quorum import eras, seats
 from hdfsd.quorum.seat_search import SeatSearch
-from hdfsd.quorum.tally import credible_committed, majority
+from hdfsd.quorum.tally import credible_committed, majority, outvoted
+from hdfsd.storage.lineage import (
+    contradiction,
+)
 
 log = logging.getLogger(__name__)
 
@@ -230,6 +233,7 @@ class JournalSyncer:
             status.settled_txid = max(filter(None, ends), default=INVALID_TXID)
         journal.count_missing()
         await self._compare_committed(journal, views, len(peers) + 1)
+        await self._compare_lineages(journal, peers, views, steps)
         for wanted in steps.wanted:
             assert state.storage is not None, "only a formatted journal fetches segments"
             complete &= await self._fetch(journal, wanted, peers, views, state.storage)
@@ -243,6 +247,28 @@ class JournalSyncer:
         status.rounds += 1
         journal.note_lag()
         return complete and not journal.has_gap and not state.damaged
+
+    async def _compare_lineages(
+        self,
+        journal: HostedJournal,
+        peers: Mapping[Address, Peer],
+        views: Mapping[Address, PeerView],
+        steps: catchup.SyncPlan,
+    ) -> None:
+        """Learns from the peers that agree with this journal, or records that a majority
+        contradicts it (Q9, Q10)."""
+        own = journal.acceptor.state.lineage
+        causes = [why for peer in peers.values() if (why := contradiction(own, peer.lineage))]
+        if len(causes) >= majority(len(peers) + 1) and not own.has_diverged:
+            log.error("journal %s has diverged from its peers: %s", self.journal_id, causes[0])
+            await journal.perform("mark_diverged", MarkDiverged())
+        sources = {source for wanted in steps.wanted for source in wanted.sources}
+        is_restarted = journal.is_open and not journal.acceptor.is_committed_confirmed
+        for address, view in views.items():
+            # A journal that hears a writer learns the same from that writer.
+            if peers[address].lineage and (address in sources or is_restarted):
+                request = FollowPeer(peers[address].lineage, view.confirmed_txid)
+                await journal.perform("follow_peer", request)
 
     async def _compare_committed(
         self, journal: HostedJournal, views: Mapping[Address, PeerView], journal_count: int
@@ -319,9 +345,10 @@ class JournalSyncer:
         ask: Callable[[Peer], Coroutine[Any, Any, T]],
     ) -> list[tuple[Address, T | HdfsdError]]:
         """Returns the answer or error of each peer. A JournalNode's second answer is an error, and
-        so is an answer of this JournalNode (N3), or one from another era (Q8)."""
+        so is an answer of this JournalNode (N3), or one from another history (Q8, Q9)."""
         answered = {self._node.identity: "this one"}
-        own_era = eras.era_at(journal.acceptor.state.promised)
+        state = journal.acceptor.state
+        own_era = eras.era_at(state.promised)
 
         async def one(peer: Peer) -> T | HdfsdError:
             try:
@@ -333,12 +360,14 @@ class JournalSyncer:
             answered[peer.identity] = str(peer.address)
             if own_era is not None and peer.era not in (None, own_era):
                 return IOFault("it or this one has missed a way back in time: run `hdfsd doctor`")
+            if why := contradiction(state.lineage, peer.lineage):
+                return IOFault(f"it has another history, as {why}: run `hdfsd doctor`")
             return answer
 
         answers = await asyncio.gather(*(one(peer) for peer in peers.values()))
         found = dict(zip(peers, answers, strict=True))
-        # An empty journal has no era yet, so it follows the era that most of its peers have.
-        voting = (address for address, one in found.items() if not isinstance(one, HdfsdError))
-        for address in eras.outvoted({address: peers[address].era for address in voting}):
+        # An empty or outdated journal fits any history, so it follows that of most of its peers.
+        voting = {a: peers[a] for a, one in found.items() if not isinstance(one, HdfsdError)}
+        for address in outvoted({a: (peer.era, peer.lineage) for a, peer in voting.items()}):
             found[address] = IOFault(eras.OTHER_ERA)
         return list(found.items())

@@ -16,6 +16,7 @@ import asyncio
 import logging
 from collections import deque
 from collections.abc import Callable, Sequence
+from copy import copy
 from dataclasses import dataclass
 from typing import Any
 from urllib.parse import quote, urlsplit
@@ -28,7 +29,18 @@ from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import ClientLimits, RpcClient
-from hdfsd.storage.journal_members import JournalSize, Membership, identity_in, record_in, with_size
+from hdfsd.storage.journal_members import (
+    JournalSize,
+    Membership,
+    identity_in,
+    record_in,
+    with_lineage,
+    with_size,
+)
+from hdfsd.storage.lineage import (
+    UNKNOWN,
+    Lineage,
+)
 from hdfsd.transfer.probes import answers
 from hdfsd.wire.messages import Message, qjournal
 from hdfsd.wire.services import QJOURNAL_PROTOCOL
@@ -138,6 +150,8 @@ class JournalChannel:
         sync."""
         self.on_record: Callable[[Membership], None] = lambda record: None
         """The function to call with the membership that is attached to an answer."""
+        self.lineage: Callable[[], Lineage] = lambda: UNKNOWN
+        """The function that returns the writer's lineage, which all requests but batches carry."""
         self.identity = ""
         """The identity of the JournalNode that has answered last (N3)."""
         self.twin = ""
@@ -402,7 +416,9 @@ class JournalChannel:
             message = self._batch_head.SerializePartialToString() + request.edits.fields
         else:
             assert request.build is not None
-            message = request.build(self._info).SerializeToString()
+            message = request.build(
+                with_lineage(copy(self._info), self.lineage())
+            ).SerializeToString()
         self._in_flight.append(request)
         try:
             if self.twin:

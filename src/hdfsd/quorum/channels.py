@@ -32,7 +32,17 @@ from hdfsd.quorum import eras, seat_search, seats
 from hdfsd.quorum.channel import BuildRequest, JournalChannel
 from hdfsd.quorum.former_writer import FormerWriter
 from hdfsd.quorum.tally import Tally, VoteResult, majority
-from hdfsd.storage.journal_members import JournalSize, Membership, identity_in, newest, with_size
+from hdfsd.storage.journal_members import (
+    JournalSize,
+    Membership,
+    identity_in,
+    lineage_in,
+    newest,
+    with_size,
+)
+from hdfsd.storage.lineage import (
+    UNKNOWN,
+)
 from hdfsd.wire.messages import Message, qjournal
 
 log = logging.getLogger(__name__)
@@ -158,6 +168,14 @@ class JournalChannels:
         self.configured = tuple(addresses)
         self.former_writer: FormerWriter | None = None
         """The evidence about earlier writers that came with the promises of the epoch."""
+        self.lineage = UNKNOWN
+        """The lineage of the writer that uses the channels (Q9)."""
+        self.keeps_lineage = True
+        """Whether the writer adds a timeline. One that copies the edits of others adds none."""
+        self.read_lineage = UNKNOWN
+        """The lineage of the quorum that has answered the last read of edits or manifests."""
+        self.witnesses: Collection[NodeId] = ()
+        """The journals whose answers a takeover awaits briefly beyond a majority (Q10)."""
         self.is_pinned = False
         """Whether a writer uses the channels, so that only this writer may change the set."""
         self._following = 0
@@ -199,6 +217,7 @@ class JournalChannels:
             self._opened[address] = self._open(address)
             self._opened[address].on_record = self.known.note
             self._opened[address].on_identity = self._check_twin
+            self._opened[address].lineage = lambda: self.lineage
         return self._opened[address]
 
     def use(self, record: Membership) -> None:
@@ -509,7 +528,12 @@ class JournalChannels:
             else:
                 answer = future.result()
                 era = eras.era_in(answer) if isinstance(answer, _WITH_ERA) else None
-                votes.answer(journal, answer, era)
+                is_voter = journal in self.by_journal and isinstance(answer, Message)
+                votes.answer(journal, answer, era, lineage_in(answer) if is_voter else UNKNOWN)
+
+    def note_read(self, votes: Tally[Any]) -> None:
+        lineage, is_complete = votes.lineage()
+        self.read_lineage = lineage if is_complete else UNKNOWN
 
 
 def is_decided(votes: Tally[Any]) -> bool:

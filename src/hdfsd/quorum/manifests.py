@@ -50,6 +50,7 @@ async def read_manifests(
         is_agreed = bool(lists[0]) and all(one == lists[0] for one in lists)
         proven = is_agreed or (bool(sources) and sources[0].segment.finalized)
         await channels.collect_more(votes, replies, SILENT_MS if proven else LAST_ANSWERS_MS)
+    channels.note_read(votes)
     return _segments(votes.answers, count_max)
 
 

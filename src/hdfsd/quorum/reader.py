@@ -32,6 +32,9 @@ from hdfsd.quorum.durable_edits import RemoteSegment, Source
 from hdfsd.quorum.fetch import ComparedStreams, SegmentStream
 from hdfsd.quorum.manifests import LAST_ANSWERS_MS, SILENT_MS, newest_txid, read_manifests
 from hdfsd.quorum.tally import Tally, VoteResult
+from hdfsd.storage.lineage import (
+    UNKNOWN,
+)
 from hdfsd.wire.messages import qjournal
 
 log = logging.getLogger(__name__)
@@ -48,6 +51,8 @@ class QuorumReader:
     def __init__(self, channels: JournalChannels, http: HttpClient) -> None:
         self._channels = channels
         self._http = http
+        self.lineage = UNKNOWN
+        """The lineage of the journal from which `edits` has returned its last result."""
         self._stream: SegmentStream | None = None
         """The finalized segment that is being read."""
         self._copies: ComparedStreams | None = None
@@ -162,6 +167,8 @@ class QuorumReader:
                 # the newest batch, and can confirm it by now.
                 return await self._from_memory(since_txid, max_txns, is_repeated=True)
             tail = durable_edits.durable_tail(since_txid, _runs(since_txid, votes), majority)
+        channels.note_read(votes)
+        self.lineage = channels.read_lineage
         if not tail.agreed:
             log.warning("the journals hold different transactions from txid %s on", since_txid)
             return None
@@ -188,6 +195,7 @@ class QuorumReader:
 
         while True:
             manifests = await read_manifests(self._channels, since_txid, True, first_only=True)
+            self.lineage = self._channels.read_lineage
             began_ms = clock.now_ms()
             try:
                 chunk = await self._from_manifests(manifests, since_txid, max_txns)

@@ -270,6 +270,7 @@ class ReconnectingWriter:
         loop = asyncio.get_running_loop()
         while (left_ms := int((end_s - loop.time()) * 1000)) > 0:
             writer = self._make_writer()
+            writer.reached_txid = self._first_pending_txid - 1
             try:
                 last = await writer.recover(successor_of=epoch, timeout_ms=left_ms)
                 if self._is_predecessors(last):

@@ -24,7 +24,16 @@ from hdfsd.quorum.former_writer import former_writer
 from hdfsd.quorum.manifests import LAST_ANSWERS_MS, newest_txid, read_all_manifests
 from hdfsd.quorum.restore_point import RESTORED_EPOCH, strays
 from hdfsd.quorum.tally import Tally, VoteResult
-from hdfsd.storage.journal_members import OUTDATED, attach
+from hdfsd.storage.journal_members import (
+    OUTDATED,
+    RESTARTED,
+    attach,
+    details_in,
+)
+from hdfsd.storage.lineage import (
+    TOKEN_LIMIT,
+    Timeline,
+)
 from hdfsd.wire.messages import qjournal
 from hdfsd.wire.storage_info import namespace_message
 
@@ -37,6 +46,8 @@ RETRY_S = 0.1
 PATIENCE_MS = 1_000
 """How long a writer waits for a silent journal if a new epoch could do without it. The time doubles
 with each new epoch, so that a journal that is only slow gets through."""
+WITNESS_MS = 500
+"""How long a takeover waits for the other journals if one of its majority has restarted."""
 ALREADY_PROMISED = "<= last promise"
 """The part of a JournalNode's refusal of newEpoch that Hadoop's has too."""
 
@@ -160,7 +171,7 @@ async def _propose(channels: JournalChannels, epoch: Epoch, patience_ms: int) ->
         return votes.is_quorum([*votes.answers, *spent])
 
     replies = channels.request_all("newEpoch", lambda _: request, settings.new_epoch_ms)
-    answers = await _majority_unless(
+    votes = await _majority_unless(
         channels,
         f"newEpoch({epoch})",
         replies,
@@ -168,6 +179,11 @@ async def _propose(channels: JournalChannels, epoch: Epoch, patience_ms: int) ->
         needs_later_epoch,
         patience_ms,
     )
+    await _hear_witnesses(channels, votes, replies)
+    answers, (known, is_complete) = votes.answers, votes.lineage()
+    if channels.keeps_lineage:
+        timeline = Timeline(epoch, channels.dice.below(TOKEN_LIMIT))
+        channels.lineage = known.followed_by(timeline, is_complete=is_complete)
     channels.former_writer = former_writer(answers.values(), channels.clock.now_ms())
     return writer_state.segment_to_recover(
         TxId(answer.lastSegmentTxId) if answer.HasField("lastSegmentTxId") else None
@@ -183,11 +199,29 @@ async def _promises(
 
     async def ask() -> Mapping[NodeId, Any]:
         replies = channels.read_all("getJournalState", request, timeout_ms)
-        found = await channels.wait_for_majority("getJournalState", replies, timeout_ms)
-        return {**found, **(await channels.collect(replies, rest_ms)).answers} if rest_ms else found
+        votes = await channels.collect_majority(replies, timeout_ms, what="getJournalState")
+        if votes.verdict is not VoteResult.WON:
+            raise QuorumLost("getJournalState", votes.reasons(f"no answer in {timeout_ms} ms"))
+        is_doubted = any(details_in(state).get(RESTARTED) for state in votes.answers.values())
+        channels.witnesses = tuple(replies) if is_doubted else ()
+        await _hear_witnesses(channels, votes, replies)
+        if rest_ms:
+            await channels.collect_more(votes, replies, rest_ms)
+        return votes.answers
 
     states = await channels.following(ask)
     return {journal: Epoch(state.lastPromisedEpoch) for journal, state in states.items()}
+
+
+async def _hear_witnesses(channels: JournalChannels, votes: Tally[Any], replies: Replies) -> None:
+    """Waits briefly for the journals outside the majority, which may have edits that a restarted
+    one has forgotten (Q10). A journal that stays silent is not awaited in the following steps."""
+    awaited = {journal: replies[journal] for journal in channels.witnesses if journal in replies}
+    wait_ms = min(WITNESS_MS, channels.settings.write_ms // 4)
+    await channels.collect_more(
+        votes, awaited, wait_ms, until=lambda votes: all(map(votes.has_result, awaited))
+    )
+    channels.witnesses = [journal for journal in awaited if journal in votes.answers]
 
 
 async def _promises_after(
@@ -217,16 +251,26 @@ async def recover_segment(
     first_txid: TxId,
     without: Collection[NodeId] = (),
     patience_ms: int = PATIENCE_MS,
+    reached_txid: int = 0,
 ) -> TxId:
     """Finalizes the segment on a majority and returns its last txid. The answers of the journals in
     `without` count for the choice of the copy only if too many others stay silent."""
-    prepared = await _prepare(channels, first_txid, without, patience_ms)
+    prepared = await _prepare(channels, first_txid, without, patience_ms, reached_txid)
     decision = recovery.decide(prepared)
     log.info("decided the recovery of the segment at txid %s: %s", first_txid, decision.reason)
     if decision.segment is None or decision.source is None:
         # A segment is started only after the previous one, which these journals may have lost.
-        return max(await newest_txid(channels), TxId(first_txid - 1))
+        last = max(await newest_txid(channels), TxId(first_txid - 1))
+        await confirm_epoch(channels)  # The manifests may have shown the edits of a successor.
+        return last
     first, last = decision.segment.first_txid, decision.segment.last_txid
+    if last < reached_txid and len(prepared) < len(channels.by_journal):
+        absent = channels.by_journal.keys() - {answer.journal for answer in prepared}
+        raise QuorumLost(
+            f"the JournalNodes that answer end at transaction {last}, but this NameNode has seen"
+            f" transaction {reached_txid}",
+            dict.fromkeys(sorted(absent), "it takes no part, and may have the only copy"),
+        )
     if recovery.is_finalized_everywhere(prepared, len(channels.by_journal)):
         return last
     url = await _url_of(channels, decision.source, first, patience_ms)
@@ -237,6 +281,15 @@ async def recover_segment(
     )
     await _propagate(channels, prepared, decision.source, url, state, patience_ms)
     return last
+
+
+async def confirm_epoch(channels: JournalChannels) -> None:
+    """Returns when a majority has stored the writer's lineage, and has promised no later epoch."""
+    timeout_ms = channels.settings.prepare_recovery_ms
+    replies = channels.request_all(
+        "heartbeat", lambda info: qjournal.HeartbeatRequestProto(reqInfo=info), timeout_ms
+    )
+    await channels.wait_for_majority("heartbeat", replies, timeout_ms)
 
 
 async def _propagate(
@@ -282,6 +335,7 @@ async def _propagate(
     try:
         what = f"acceptRecovery({first}-{last})"
         await _majority_unless(channels, what, accepts, accept_ms, lacks_source, patience_ms)
+        channels.lineage = channels.lineage.begun_at(last + 1)
         # A journal that did not accept the recovery checks its own copy before it finalizes.
         finalizes = channels.request_all("finalizeLogSegment", finalize, finalize_ms)
         what = f"finalizeLogSegment({first}-{last})"
@@ -317,7 +371,7 @@ async def _majority_unless(
     timeout_ms: int,
     is_stalled: Callable[[Tally[Any]], bool],
     patience_ms: int,
-) -> Mapping[NodeId, Any]:
+) -> Tally[Any]:
     """Returns the replies of a majority. Raises Stalled if `is_stalled` holds after `patience_ms`,
     and otherwise QuorumLost."""
     end_ms = channels.clock.now_ms() + patience_ms
@@ -327,14 +381,18 @@ async def _majority_unless(
 
     votes = await channels.collect_majority(replies, timeout_ms, what=what, gives_up=gives_up)
     if votes.verdict is VoteResult.WON:
-        return votes.answers
+        return votes
     if votes.verdict is VoteResult.PENDING and patience_ms < timeout_ms and gives_up(votes):
         raise Stalled(what, votes.reasons(f"no answer in {patience_ms} ms"))
     raise QuorumLost(what, votes.reasons(f"no answer in {timeout_ms} ms"))
 
 
 async def _prepare(
-    channels: JournalChannels, first_txid: TxId, without: Collection[NodeId], patience_ms: int
+    channels: JournalChannels,
+    first_txid: TxId,
+    without: Collection[NodeId],
+    patience_ms: int,
+    reached_txid: int,
 ) -> Sequence[recovery.PrepareAnswer]:
     """Returns the answers of a majority, and waits for more while they contradict each other."""
     what, timeout_ms = f"prepareRecovery({first_txid})", channels.settings.prepare_recovery_ms
@@ -358,9 +416,13 @@ async def _prepare(
         return votes.is_won_without(recovery.overclaiming(answers()))
 
     if votes.verdict is VoteResult.WON:
+        ends = (one.segment.last_txid for one in answers() if one.segment is not None)
+        if max(ends, default=first_txid - 1) < reached_txid:
+            channels.witnesses = tuple(replies)
+        await _hear_witnesses(channels, votes, replies)
         await channels.collect_more(votes, replies, wait_ms, until=is_settled)
     if wait_ms < timeout_ms and not is_settled(votes) and not votes.complete:
-        return await _prepare(channels, first_txid, (), patience_ms)
+        return await _prepare(channels, first_txid, (), patience_ms, reached_txid)
     prepared, doubts = answers(), dict.fromkeys(map(str, without), "its copy can't be fetched")
     for answer in prepared:
         log.info("%s: %s", what, answer.describe())

@@ -9,6 +9,12 @@ from typing import Generic, TypeVar
 
 from hdfsd.base.ids import NodeId, TxId
 from hdfsd.quorum import eras
+from hdfsd.storage.lineage import (
+    UNKNOWN,
+    Lineage,
+    diverged,
+    newest_lineage,
+)
 
 T = TypeVar("T")
 
@@ -35,6 +41,12 @@ def credible_committed(claims: Sequence[int], end_txid: int, needed: int) -> TxI
     return TxId(max(consistent if len(consistent) >= needed else claims, default=0))
 
 
+def outvoted(pasts: Mapping[T, tuple[int | None, Lineage]]) -> list[T]:
+    """Returns the journals whose era or lineage differs from that of the others (Q8, Q9)."""
+    found = eras.outvoted({journal: era for journal, (era, _) in pasts.items()})
+    return found + diverged({j: lineage for j, (_, lineage) in pasts.items() if j not in found})
+
+
 class VoteResult(Enum):
     PENDING = "pending"
     WON = "won"
@@ -59,16 +71,25 @@ class Tally(Generic[T]):
         self._needed = majority(len(journals)) if needed is None else needed
         self._answers: dict[NodeId, T] = {}
         self._failures: dict[NodeId, str] = {}
-        self._eras: dict[NodeId, int] = {}
+        self._pasts: dict[NodeId, tuple[int | None, Lineage]] = {}
         self._outvoted: set[NodeId] = set()
-        """The journals whose answers do not count, because others have another era (Q8)."""
+        """The journals whose answers do not count, because others have another history."""
 
-    def answer(self, journal: NodeId, value: T, era: int | None = None) -> None:
+    def answer(
+        self, journal: NodeId, value: T, era: int | None = None, lineage: Lineage = UNKNOWN
+    ) -> None:
         self._record(journal)
         self._answers[journal] = value
-        if era is not None:
-            self._eras[journal] = era
-            self._outvoted = set(eras.outvoted(self._eras))
+        if era is not None or lineage:
+            self._pasts[journal] = era, lineage
+            if any(past != (era, lineage) for past in self._pasts.values()):
+                self._outvoted = set(outvoted(self._pasts))
+
+    def lineage(self) -> tuple[Lineage, bool]:
+        """Returns the newest lineage of the answers that count, and whether a quorum has sent one.
+        Only then does it name every writer."""
+        known = {j: one for j, (_, one) in self._pasts.items() if one and j not in self._outvoted}
+        return newest_lineage(known.values()), self.is_quorum(known)
 
     def fail(self, journal: NodeId, reason: str) -> None:
         self._record(journal)

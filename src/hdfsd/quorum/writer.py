@@ -29,6 +29,9 @@ from hdfsd.quorum.takeover import RETRY_S
 from hdfsd.quorum.writer_state import PendingBatch, WriterState
 from hdfsd.rpc.client import Waiter
 from hdfsd.storage.journal_members import Membership, attach
+from hdfsd.storage.lineage import (
+    UNKNOWN,
+)
 from hdfsd.wire.messages import qjournal
 from hdfsd.wire.storage_info import namespace_message
 
@@ -59,6 +62,9 @@ class QuorumWriter:
         """How long a request waits for silent journals if a new epoch could use returned ones
         instead. The writer then ends with Stalled (Q7). Only an owner that replaces a lost writer
         sets this; None means that the request waits until its time-out."""
+        self.reached_txid = 0
+        """A transaction that the owner knows to be durable. A recovery ends before it only if every
+        journal has answered (Q10)."""
         self._stall_watch: asyncio.Task[None] | None = None
         self._finalized: tuple[tuple[TxId, TxId], Replies] | None = None
         self._switched: asyncio.Future[None] | None = None
@@ -147,8 +153,11 @@ class QuorumWriter:
         )
         await self.members.take_over(epoch)
         if newest is None:
+            await takeover.confirm_epoch(self._channels)
             return TxId(0)
-        return await takeover.recover_segment(self._channels, newest, without, patience_ms)
+        return await takeover.recover_segment(
+            self._channels, newest, without, patience_ms, self.reached_txid
+        )
 
     def _use_members(self, last: TxId) -> None:
         """Directs the next segment to the current members."""
@@ -193,6 +202,7 @@ class QuorumWriter:
         await self._switch_if_ready()
         self.members.remind()
         self._state.start(first_txid)
+        self._channels.lineage = self._channels.lineage.begun_at(first_txid)
         timeout_ms = self._channels.settings.start_segment_ms
         replies = Repeatable(
             self._channels.by_journal,
@@ -256,6 +266,7 @@ class QuorumWriter:
 
     async def format(self, namespace: NamespaceInfo, force: bool = False) -> None:
         self._channels.namespace = namespace
+        self._channels.keeps_lineage, self._channels.lineage = False, UNKNOWN
         request = qjournal.FormatRequestProto(nsInfo=namespace_message(namespace), force=force)
         self._check_configured()
         attach(request, self._channels.known.record)

@@ -10,20 +10,27 @@ from typing import Any, TypeVar
 
 from google.protobuf.unknown_fields import UnknownFieldSet
 
-from hdfsd.base.errors import IllegalArgument
+from hdfsd.base.errors import CorruptData, IllegalArgument
 from hdfsd.base.ids import Address, Epoch, StorageInfo
 from hdfsd.config.nameservices import JOURNAL_SIZE_MAX
+from hdfsd.storage.lineage import (
+    UNKNOWN,
+    Lineage,
+    parse_lineage,
+)
 from hdfsd.wire.framing import delimited
 from hdfsd.wire.messages import Message
 
 M = TypeVar("M", bound=Message)
 
 RECORD_FIELD, DETAILS_FIELD, IDENTITY_FIELD, SIZE_FIELD = 1001, 1002, 1003, 1004
+LINEAGE_FIELD = 1005
 _TAGS = {
     RECORD_FIELD: b"\xca\x3e",
     DETAILS_FIELD: b"\xd2\x3e",
     IDENTITY_FIELD: b"\xda\x3e",
     SIZE_FIELD: b"\xe2\x3e",
+    LINEAGE_FIELD: b"\xea\x3e",
 }
 WRITER_SILENCE = "writer_silent_ms"
 """The detail of an answer to isFormatted or newEpoch that says how long the journal has not heard a
@@ -32,6 +39,12 @@ WRITER_CONNECTED = "writer_connected"
 """The detail of an answer to newEpoch that says whether a segment's writer is still connected."""
 LAST_TXID = "last_txid"
 """The detail of an answer to isFormatted that names the journal's last transaction."""
+RESTARTED = "restarted"
+"""The detail of an answer to getJournalState that says that no writer has started a segment since
+the journal was loaded. Its directory may have been put back to an older copy (Q10)."""
+CONFIRMED_TXID = "confirmed_txid"
+"""The detail of a manifest that repeats the committed txid if that has come from a writer, and not
+from a file that may be damaged."""
 MISSES_JOURNALS = "misses_journals"
 """The detail of an active NameNode's status that says that the journals do not confirm it."""
 OUTDATED = "the writer knows an outdated set of JournalNodes"
@@ -216,6 +229,21 @@ def size_in(message: Message) -> JournalSize | None:
     if not all(type(number) is int and 0 <= number <= JOURNAL_SIZE_MAX for number in numbers):
         raise IllegalArgument(f"invalid size of a journal: {str(data)[:200]}")
     return JournalSize(*numbers)
+
+
+def with_lineage(message: M, lineage: Lineage) -> M:
+    if lineage:
+        message.MergeFromString(_TAGS[LINEAGE_FIELD] + delimited(lineage.encoded))
+    return message
+
+
+def lineage_in(message: Message) -> Lineage:
+    """Returns the lineage that is attached to a message, or UNKNOWN. Raises IllegalArgument."""
+    data = _field(message, LINEAGE_FIELD)
+    try:
+        return parse_lineage(data, "the message") if isinstance(data, bytes) else UNKNOWN
+    except CorruptData as error:
+        raise IllegalArgument(str(error)) from None
 
 
 def _add(message: Message, number: int, data: Mapping[str, Any]) -> None:

@@ -31,6 +31,7 @@ from hdfsd.namenode.background.monitors import Monitors
 from hdfsd.namenode.background.retry_cache_loader import RecentCalls
 from hdfsd.namenode.edits.backup_nodes import Subordinates
 from hdfsd.namenode.edits.committer import Committer, confirmation_ms
+from hdfsd.namenode.edits.known_lineage import KnownLineage
 from hdfsd.namenode.edits.lagging_edits import LaggingEdits
 from hdfsd.namenode.edits.local_edits import LocalEdits, may_sync_late
 from hdfsd.namenode.edits.restored_journal import require_same_restore
@@ -61,7 +62,7 @@ from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import Disk
 from hdfsd.ports.forked_writer import SnapshotWriter
 from hdfsd.ports.http import HttpClient
-from hdfsd.ports.journal import Journal, JournalWriter
+from hdfsd.ports.journal import EditsChunk, Journal, JournalWriter
 from hdfsd.quorum.former_writer import FormerWriter
 from hdfsd.quorum.journal import QuorumJournal
 from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
@@ -148,6 +149,7 @@ class Lifecycle:
         self._state = state
         self._storage = storage
         self._seen_txid = SeenTxid(disk, storage)
+        self._lineage = KnownLineage(disk, storage)
         self._marks = WayBackMarks(disk, storage)
         self._local = local
         self._lagging: LaggingEdits | None = None
@@ -266,6 +268,7 @@ class Lifecycle:
             self._on_caught_up()
             await self._transition(HAState.ACTIVE)
             return
+        await self._lineage.load(self._state.applied_txid)
         if self._retries is not None:
             self._tasks.start("held retries", self._retries.run())
         await self._transition(HAState.STANDBY)
@@ -307,6 +310,12 @@ class Lifecycle:
         """Records in the name directories how far the shared journal reaches (P19)."""
         if self._reader is not None:
             await self._seen_txid.advance(self.durable_txid)
+            self._note_written()
+            await self._lineage.save()
+
+    def _note_written(self) -> None:
+        if self._committer is not None and isinstance(self._writer, ReconnectingWriter):
+            self._lineage.advance(self._writer.current.channels.lineage, self.durable_txid)
 
     @property
     def not_ready(self) -> str | None:
@@ -534,6 +543,8 @@ class Lifecycle:
     async def _claim_epoch(self) -> None:
         if self._make_journal is not None and self._make_writer is not None:
             self._writer = self._make_writer()
+            if isinstance(self._writer, ReconnectingWriter):
+                self._writer.current.reached_txid = self._state.applied_txid
             self._recovered_txid = await self._writer.recover()
             self._former_writer = FormerWriter(self._clock.now_ms())
             if isinstance(self._writer, ReconnectingWriter):
@@ -700,6 +711,7 @@ class Lifecycle:
         finally:
             await self._tasks.end("successor")
         self._state.applied_txid = committer.last_txid
+        self._note_written()
         self._committer = None
         if writer is not None:
             await writer.close()
@@ -780,9 +792,15 @@ class Lifecycle:
             prepare=self._restore_calls,
             between_steps=between_steps,
             wake=self.wake_tailer,
-            check=self._history.check,
+            check=self._check_edits,
             sizes=self._settings.sizes,
         )
+
+    async def _check_edits(self, chunk: EditsChunk, asked_ms: int) -> None:
+        assert self._history is not None
+        await self._history.check(chunk, asked_ms)
+        if isinstance(self._reader, QuorumJournal):
+            self._lineage.check(chunk, self._reader.lineage)
 
     def _replay(self, op: EditOp, txid: TxId) -> bool:
         self._state.replay(op, txid, self._clock.now_ms())

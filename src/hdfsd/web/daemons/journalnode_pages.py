@@ -48,6 +48,7 @@ GAUGES: Mapping[str, tuple[str, str]] = {
         "divergent_segments",
         "Finalized segments that differ from the peers' copies",
     ),
+    "Diverged": ("diverged", "1 when the journal has another history than the others"),
     "DamagedSegments": ("damaged_segments", "Damaged segments that are not replaced yet"),
     "SyncRounds": ("sync_rounds", "Rounds of the syncer that asked its peers"),
 }
@@ -195,6 +196,7 @@ def _ours(journal: HostedJournal) -> dict[str, int]:
         "DamagedSegments": 0 if state is None else len(state.damaged),
         "SegmentsVerified": status.segments_verified,
         "SegmentsRepaired": status.segments_repaired,
+        "Diverged": int(state is not None and state.lineage.has_diverged),
     }
 
 

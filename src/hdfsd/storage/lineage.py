@@ -1,0 +1,209 @@
+"""Core. Decides whether two copies of the quorum journal have the same past. Enforces Q9.
+
+Each writer adds a timeline to the lineage of its predecessors, and every copy keeps the lineage.
+Two lineages contradict each other only if directories were put back to an earlier state. Missing
+knowledge is never a contradiction, because Hadoop's daemons keep no lineage.
+docs/contributors/quorum-journal.md explains the rules.
+"""
+
+from __future__ import annotations
+
+import json
+import zlib
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, replace
+from functools import cached_property, lru_cache
+from typing import NamedTuple, TypeVar
+
+from hdfsd.base.errors import CorruptData
+from hdfsd.base.ids import era_of
+
+K = TypeVar("K")
+
+LINEAGE_FILE = "hdfsd-lineage"
+"""The name of the file in `current` of a journal or a name directory. Hadoop ignores it."""
+TIMELINES_MAX = 128
+LINEAGE_BYTES_MAX = 1 << 14
+TOKEN_LIMIT = 1 << 48
+
+
+class Timeline(NamedTuple):
+    """The part of the log that belongs to one epoch."""
+
+    epoch: int
+    token: int
+    """A random number, because JournalNodes that were put back grant their epochs again."""
+    first_txid: int = 0
+    """The txid after the recovered log, or 0 if the recovery is not known to have decided."""
+
+
+class Decided(NamedTuple):
+    """The fact that the log up to `txid` was final by the end of `epoch`."""
+
+    epoch: int = 0
+    txid: int = 0
+
+
+NOTHING_DECIDED = Decided()
+
+
+@dataclass(frozen=True)
+class Lineage:
+    """The knowledge that one copy has of its past. A lineage without timelines is false."""
+
+    timelines: tuple[Timeline, ...] = ()
+    complete_from: int = 0
+    """The epoch from which on no writer that has changed the log is missing."""
+    decided: Decided = NOTHING_DECIDED
+    has_diverged: bool = False
+    """Whether a writer or a majority has contradicted this copy, and none has agreed since."""
+
+    def __bool__(self) -> bool:
+        return bool(self.timelines)
+
+    @property
+    def epoch(self) -> int:
+        return self.timelines[-1].epoch if self else 0
+
+    @property
+    def begun_epoch(self) -> int:
+        """The epoch of the newest timeline that has a first txid."""
+        return max((one.epoch for one in self.timelines if one.first_txid), default=0)
+
+    def shares_era(self, other: Lineage) -> bool:
+        """Returns whether the two can be compared. A command that rewinds the journal begins a new
+        era, which quorum.eras guards."""
+        return bool(self and other) and era_of(self.epoch) == era_of(other.epoch)
+
+    def timeline_at(self, txid: int) -> Timeline | None:
+        """Returns the timeline to which a durable transaction belongs, if that is known."""
+        for one in reversed(self.timelines):
+            if 0 < one.first_txid <= txid:
+                return one if one.epoch >= self.complete_from else None
+        return None
+
+    def followed_by(self, timeline: Timeline, *, is_complete: bool) -> Lineage:
+        """Returns the lineage of a new writer. `is_complete` says that this lineage is the newest
+        of a quorum in which every JournalNode has one."""
+        alone = Lineage((timeline,), timeline.epoch)
+        if not self.shares_era(alone):
+            return alone
+        kept = (*self.timelines, timeline)[-TIMELINES_MAX:]
+        complete_from = self.complete_from if is_complete else timeline.epoch
+        return Lineage(kept, max(complete_from, kept[0].epoch))
+
+    def begun_at(self, first_txid: int) -> Lineage:
+        """Gives the newest timeline its first txid, unless it has one."""
+        if not self or self.timelines[-1].first_txid:
+            return self
+        *earlier, own = self.timelines
+        return replace(self, timelines=(*earlier, own._replace(first_txid=first_txid)))
+
+    def with_decided(self, txid: int) -> Lineage:
+        return replace(self, decided=Decided(self.epoch, txid)) if txid > 0 else self
+
+    def up_to(self, txid: int) -> Lineage:
+        """Returns the lineage of a copy that holds nothing after `txid`."""
+        return replace(self, decided=self.decided._replace(txid=min(txid, self.decided.txid)))
+
+    def merged(self, other: Lineage) -> Lineage:
+        """Returns what this copy knows after it has agreed with `other`."""
+        newer = newest_lineage([self, other])
+        facts = [self.decided, other.decided] if self.shares_era(other) else [newer.decided]
+        decided = max(facts, key=lambda one: (one.txid, -one.epoch))
+        return Lineage(newer.timelines, newer.complete_from, decided)
+
+    @cached_property
+    def encoded(self) -> bytes:
+        """The form in messages and files: a CRC-32, a blank and a line of JSON."""
+        fields = self.timelines, self.complete_from, self.decided, self.has_diverged
+        body = json.dumps(fields, separators=(",", ":")).encode()
+        return b"%08x %s\n" % (zlib.crc32(body), body)
+
+
+UNKNOWN = Lineage()
+
+
+@lru_cache(maxsize=16)
+def parse_lineage(data: bytes, where: str) -> Lineage:
+    """Parses `Lineage.encoded`. Raises CorruptData."""
+    checksum, _, body = data[:LINEAGE_BYTES_MAX].rstrip().partition(b" ")
+    if checksum != b"%08x" % zlib.crc32(body):
+        raise CorruptData(where, 0, "the lineage has a wrong checksum")
+    try:
+        rows, complete_from, decided, has_diverged = json.loads(body)
+        timelines = tuple(Timeline(*map(int, row)) for row in rows)
+        fact = Decided(*map(int, decided))
+        return Lineage(timelines, int(complete_from), fact, bool(has_diverged))
+    except (TypeError, ValueError, OverflowError, RecursionError) as error:
+        raise CorruptData(where, 0, f"not a lineage: {error}") from None
+
+
+def newest_lineage(lineages: Iterable[Lineage]) -> Lineage:
+    def progress(one: Lineage) -> tuple[int, int, int]:
+        return one.epoch, one.timelines[-1].first_txid, one.decided.txid
+
+    return max(filter(None, lineages), key=progress, default=UNKNOWN)
+
+
+def contradiction(one: Lineage, other: Lineage) -> str:
+    """Returns why two copies can't belong to the same history, or "" if they can."""
+    if one is other or not one.shares_era(other):
+        return ""
+    return _ignored_by(one, other) or _ignored_by(other, one)
+
+
+def _ignored_by(one: Lineage, other: Lineage) -> str:
+    """Returns a fact of `one` that the writers of `other` would have known in the same history."""
+    epoch, txid = one.decided
+    for later in reversed(other.timelines):
+        if later.epoch <= epoch:
+            break
+        if 0 < later.first_txid <= txid:
+            return (
+                f"epoch {later.epoch} began at txid {later.first_txid}, although epoch {epoch} had"
+                f" reached txid {txid}"
+            )
+    if one.timelines == other.timelines:
+        return ""
+    tokens = {timeline.epoch: timeline.token for timeline in other.timelines}
+    for epoch, token, first_txid in one.timelines:
+        if tokens.get(epoch, token) != token:
+            return f"epoch {epoch} had two writers"
+        was_on_majority = first_txid and epoch > one.complete_from
+        if was_on_majority and epoch not in tokens and other.complete_from < epoch < other.epoch:
+            return f"epoch {other.epoch} did not know of epoch {epoch}"
+    if one.has_diverged and one.epoch < other.complete_from:
+        return f"the histories have diverged before epoch {other.complete_from}"
+    return ""
+
+
+def diverged(lineages: Mapping[K, Lineage]) -> list[K]:
+    """Returns the copies that must be left out, so that the others agree. The copy with the most
+    opponents goes first; among equals, one that has diverged before, and then the older one."""
+    left = dict(lineages)
+
+    def doubt(name: K) -> tuple[int, bool, int]:
+        one = left[name]
+        opponents = sum(bool(contradiction(one, other)) for other in left.values())
+        return opponents, one.has_diverged, -one.epoch
+
+    while len(left) > 1 and doubt(worst := max(left, key=doubt))[0]:
+        del left[worst]
+    return [name for name in lineages if name not in left]
+
+
+def foreign_timeline(own: Lineage, journal: Lineage, *, is_continued: bool) -> Timeline | None:
+    """Returns the timeline in which the journal has other edits than a namespace, or None.
+
+    The namespace has the transactions up to `own.decided`, and `is_continued` says that the journal
+    has later ones. A journal that is only shorter has not diverged; P19 covers that case.
+    """
+    ours, theirs = own.timeline_at(own.decided.txid), journal.timeline_at(own.decided.txid)
+    if ours is None or theirs is None or ours == theirs or not own.shares_era(journal):
+        return None
+    if is_continued:
+        return theirs
+    written = journal.timeline_at(min(own.decided.txid, journal.decided.txid))
+    is_foreign = written and written.epoch >= own.complete_from and written not in own.timelines
+    return written if is_foreign else None
