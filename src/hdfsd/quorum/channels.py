@@ -30,6 +30,7 @@ from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.quorum import eras, seat_search, seats
 from hdfsd.quorum.channel import BuildRequest, JournalChannel
+from hdfsd.quorum.failures import failure_of
 from hdfsd.quorum.former_writer import FormerWriter
 from hdfsd.quorum.tally import Tally, VoteResult, majority
 from hdfsd.storage.journal_members import (
@@ -522,7 +523,7 @@ class JournalChannels:
             if isinstance(error, InvariantBroken):
                 raise error
             if error is not None or future.cancelled():
-                votes.fail(journal, str(error or "cancelled"))
+                votes.fail(journal, failure_of(error))
             elif twin := self._twin_in(votes, journal, future.result()):
                 votes.fail(journal, f"it is the same JournalNode as {twin}")
             else:

@@ -30,6 +30,8 @@ from hdfsd.quorum.writer import QuorumWriter
 
 log = logging.getLogger(__name__)
 
+EPOCH_PAUSE_S_MAX = 1.0
+"""The longest pause between two epochs in which the same step fails."""
 CALM_S = 120
 """How long the patience stays doubled after a stall. A returned journal may answer and still be
 unable to write. Each new epoch then only adds work for the slow journal that is needed."""
@@ -87,6 +89,8 @@ class ReconnectingWriter:
         self._first_own_txid = TxId(0)
         self._pending: deque[_Batch] = deque()
         self._recovering: asyncio.Task[None] | None = None
+        self._retried: tuple[float, float] | None = None
+        """The deadline of the last step that has needed a new epoch, and its next pause."""
         self._lost: QuorumLost | None = None
         """The error with which the quorum was lost for good, if it was."""
         self._replaced = asyncio.Event()
@@ -268,6 +272,7 @@ class ReconnectingWriter:
     async def _next_writer(self, epoch: Epoch, lost: QuorumLost, end_s: float) -> QuorumWriter:
         """Returns a new writer that is ready for the pending batches. Raises QuorumLost."""
         loop = asyncio.get_running_loop()
+        await self._back_off(end_s)
         while (left_ms := int((end_s - loop.time()) * 1000)) > 0:
             writer = self._make_writer()
             writer.reached_txid = self._first_pending_txid - 1
@@ -289,10 +294,18 @@ class ReconnectingWriter:
                 if not isinstance(error, QuorumLost) or writer.promised_epoch <= epoch:
                     raise
                 epoch = writer.promised_epoch
-                await asyncio.sleep(RETRY_S)
+                await self._back_off(end_s)
             else:
                 return writer
         raise lost
+
+    async def _back_off(self, end_s: float) -> None:
+        """Pauses if the step with this deadline has had a new epoch before. Each epoch costs the
+        journals several syncs and a place in their lineage."""
+        pause_s = self._retried[1] if self._retried and self._retried[0] == end_s else 0
+        self._retried = end_s, min(max(2 * pause_s, RETRY_S), EPOCH_PAUSE_S_MAX)
+        if pause_s:
+            await asyncio.sleep(min(pause_s, end_s - asyncio.get_running_loop().time()))
 
     @property
     def _first_pending_txid(self) -> TxId:

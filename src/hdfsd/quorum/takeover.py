@@ -20,12 +20,12 @@ from hdfsd.base.ids import Epoch, NodeId, TxId
 from hdfsd.ports.journal_content import refusal_after_move
 from hdfsd.quorum import eras, recovery, writer_state
 from hdfsd.quorum.channels import JournalChannels, Repeatable, Replies
+from hdfsd.quorum.failures import Refusal, refusers
 from hdfsd.quorum.former_writer import former_writer
 from hdfsd.quorum.manifests import LAST_ANSWERS_MS, newest_txid, read_all_manifests
 from hdfsd.quorum.restore_point import RESTORED_EPOCH, strays
 from hdfsd.quorum.tally import Tally, VoteResult
 from hdfsd.storage.journal_members import (
-    OUTDATED,
     RESTARTED,
     attach,
     details_in,
@@ -48,8 +48,6 @@ PATIENCE_MS = 1_000
 with each new epoch, so that a journal that is only slow gets through."""
 WITNESS_MS = 500
 """How long a takeover waits for the other journals if one of its majority has restarted."""
-ALREADY_PROMISED = "<= last promise"
-"""The part of a JournalNode's refusal of newEpoch that Hadoop's has too."""
 
 
 class Stalled(QuorumLost):
@@ -77,9 +75,8 @@ async def new_epoch(
             return await _new_epoch(channels, successor_of, timeout_ms, patience_ms)
         except QuorumLost as lost:
             # The former writer may have changed the set of JournalNodes since they were asked (M2).
-            if not any(OUTDATED in reason for reason in lost.reasons.values()):
+            if not refusers(lost.reasons, Refusal.OUTDATED_MEMBERS):
                 raise
-            channels.is_pinned = False
     return await _new_epoch(channels, successor_of, timeout_ms, patience_ms)
 
 
@@ -87,6 +84,8 @@ async def _new_epoch(
     channels: JournalChannels, successor_of: Epoch | None, timeout_ms: int, patience_ms: int
 ) -> tuple[Epoch, TxId | None]:
     settings = channels.settings
+    if successor_of is None:
+        channels.is_pinned = False  # Until it has an epoch, a writer follows changes of the set.
     # The last attempt may have stalled because a slower journal has promised a higher epoch.
     rest_ms = LAST_ANSWERS_MS if patience_ms > PATIENCE_MS else 0
     if successor_of is None:
@@ -166,8 +165,7 @@ async def _propose(channels: JournalChannels, epoch: Epoch, patience_ms: int) ->
 
     def needs_later_epoch(votes: Tally[Any]) -> bool:
         # A journal never grants an epoch twice, not even if its first answer was lost.
-        reasons = votes.failures.items()
-        spent = [j for j, why in reasons if ALREADY_PROMISED in why or OUTDATED in why]
+        spent = refusers(votes.failures, Refusal.EPOCH_SPENT, Refusal.OUTDATED_MEMBERS)
         return votes.is_quorum([*votes.answers, *spent])
 
     replies = channels.request_all("newEpoch", lambda _: request, settings.new_epoch_ms)
@@ -321,14 +319,14 @@ async def _propagate(
     def lacks_source(votes: Tally[Any]) -> bool:
         # The source downloads nothing, so it answers quickly unless it is gone. Another source
         # helps if the journals that wait for this one, or failed to fetch from it, are a majority.
-        unserved = [journal for journal, why in votes.failures.items() if url in why]
+        unserved = refusers(votes.failures, Refusal.FETCH_FAILED)
         others = [j for j in channels.by_journal if j != source and j not in votes.failures]
         is_lacking = unserved or source not in votes.answers
         return gone.done() or (bool(is_lacking) and votes.is_quorum(others + unserved))
 
     def has_refusers(votes: Tally[Any]) -> bool:
         # A journal that has missed acceptRecovery can finalize the segment only in a new epoch.
-        return gone.done() or votes.is_quorum([*votes.answers, *_refusers(votes, finalizes)])
+        return gone.done() or votes.is_quorum([*votes.answers, *refusers(votes.failures, *Refusal)])
 
     gone = asyncio.ensure_future(_until_gone(channels, source, patience_ms))
     accepts = channels.request_all("acceptRecovery", accept, accept_ms)
@@ -341,7 +339,7 @@ async def _propagate(
         what = f"finalizeLogSegment({first}-{last})"
         await _majority_unless(channels, what, finalizes, finalize_ms, has_refusers, patience_ms)
     except QuorumLost as lost:
-        if any(url in reason for reason in lost.reasons.values()):
+        if refusers(lost.reasons, Refusal.FETCH_FAILED):
             raise UnusableSource(lost, source) from None
         raise
     finally:
@@ -357,11 +355,6 @@ async def _until_gone(channels: JournalChannels, source: NodeId, patience_ms: in
         votes = await channels.collect(replies, patience_ms // 2)
         if source not in votes.answers and len(votes.answers) >= channels.majority:
             return
-
-
-def _refusers(votes: Tally[Any], replies: Replies) -> list[NodeId]:
-    """Returns the journals that replied with an error. Unlike silent ones, they are running."""
-    return [one for one in votes.failures if isinstance(replies[one].exception(), RemoteFault)]
 
 
 async def _majority_unless(

@@ -141,7 +141,6 @@ class QuorumWriter:
                 if not attempts_left:
                     raise
                 log.warning("the takeover is repeated in a new epoch: %s", error)
-                channels.is_pinned = successor_of is not None
             patience_ms *= 2
         raise AssertionError("the last attempt returns or raises")
 
