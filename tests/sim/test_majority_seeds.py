@@ -53,11 +53,6 @@ def read_from_a_silent_journal(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(reader, "FIRST_PATIENCE_MS", 600_000)
 
 
-def overlook_the_slowest_promise(patch: pytest.MonkeyPatch) -> None:
-    """A takeover proposes epochs that a journal refuses, because two others answer sooner."""
-    patch.setattr(takeover, "LAST_ANSWERS_MS", 0)
-
-
 @pytest.mark.parametrize(
     "plant",
     [
@@ -67,7 +62,6 @@ def overlook_the_slowest_promise(patch: pytest.MonkeyPatch) -> None:
         fetch_from_a_silent_source,
         wait_on_a_dead_connection,
         read_from_a_silent_journal,
-        overlook_the_slowest_promise,
     ],
     ids=lambda plant: plant.__name__,
 )

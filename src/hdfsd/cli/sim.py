@@ -6,6 +6,7 @@ of the time; `directory` is the same with a file server instead of JournalNodes;
 same with changes of the set of JournalNodes, and `cluster-members` is `cluster` with such changes;
 `machines` is `cluster` with lost machines, whose lock is taken before their session ends.
 `majority` is `journal` with long time-outs and one JournalNode that never returns.
+`old-copies` returns machines to earlier copies of their disks, without telling any daemon.
 `pipelines` has open files under short faults, with the settings of `hdfsd init`.
 `roles` is an almost idle cluster with deposed NameNodes and late calls.
 `ways-back` has an operator who rolls back, restores, bootstraps and brings back old files.
@@ -43,6 +44,7 @@ from hdfsd.sim import (
     majority_seeds,
     member_seeds,
     name_seeds,
+    old_copy_seeds,
     pipeline_seeds,
     role_seeds,
     way_back_seeds,
@@ -65,6 +67,7 @@ WORLDS: dict[str, Callable[..., SeedResult]] = {
     "majority": majority_seeds.run_seed,
     "members": member_seeds.run_seed,
     "names": name_seeds.run_seed,
+    "old-copies": old_copy_seeds.run_seed,
     "pipelines": pipeline_seeds.run_seed,
     "roles": role_seeds.run_seed,
     "ways-back": way_back_seeds.run_seed,

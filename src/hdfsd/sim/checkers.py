@@ -79,6 +79,7 @@ class InvariantChecker:
         address."""
         self._winners: dict[int, str] = {}
         self._newest_epoch = 0
+        self._was_rewound = False
         self.writer: str | None = None
         """The IP address of the NameNode with the newest epoch that a majority granted."""
         self.granted_s: dict[str, float] = {}
@@ -95,6 +96,7 @@ class InvariantChecker:
         for known in (self._promised, self._ends, self._written, self._accepted, self._grants):
             known.clear()
         self._winners.clear()
+        self._was_rewound = True
         self._newest_epoch, self.writer = 0, None
 
     def request_received(self, journal: str, request: Message) -> None:
@@ -158,6 +160,8 @@ class InvariantChecker:
                 _describe_request(method, request),
                 error,
             )
+        if "has another history" in str(error) and not self._was_rewound:
+            self.report_violation("Q9", f"no directory was put back, but {journal} says: {error}")
         if isinstance(error, InvariantBroken) or not isinstance(error, HdfsdError | OSError):
             self.report_violation("no bug", f"{method} at {journal}: {error!r}")
 
