@@ -17,6 +17,7 @@ JOURNAL_TESTS = """
     unit/quorum/test_* unit/journal/test_* scenarios/test_qjm unit/namenode/edits/test_same_history*
     unit/namenode/ha/test_predecessor unit/web/daemons/test_journalnode_pages
     unit/web/daemons/test_edits_transfer unit/cli/inspect/test_journal
+    unit/daemons/test_journalnode scenarios/test_same_history
 """
 AREAS = {
     "quorum": Area("quorum/* namenode/edits/same_history", JOURNAL_TESTS),
@@ -38,7 +39,11 @@ AREAS = {
         """unit/blocks/repair/test_* unit/blocks/placement/test_excess unit/blocks/test_manager*
         unit/blocks/**/test_*deletions unit/blocks/**/test_reco* unit/blocks/striped/test_repairs
         unit/blocks/manager_parts/test_reports* unit/datanode/*/test_*recover*
-        unit/datanode/volumes/test_deletions unit/blocks/striped/test_unfinished""",
+        unit/datanode/volumes/test_deletions unit/blocks/striped/test_unfinished
+        unit/blocks/columns/test_* unit/blocks/test_reports unit/blocks/test_queued_messages
+        unit/blocks/test_grown_replicas unit/blocks/manager_parts/test_writes
+        unit/blocks/manager_parts/test_edits unit/blocks/manager_parts/test_lifecycle
+        unit/blocks/manager_parts/test_heartbeats""",
     ),
     "permissions": Area(
         "namespace/checks/permission namespace/checks/protected namespace/state/acl",

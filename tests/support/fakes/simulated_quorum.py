@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import cache, partial, wraps
 from typing import Any
@@ -79,6 +80,12 @@ class Quorum:
             self.machines[digit].start("journalnode", partial(self._serve, digit, own))
         await pause()
 
+    async def resize(self, digits: str) -> None:
+        """Replaces the journal by an empty one on these JournalNodes."""
+        self.address = replace(self.address, nodes=nodes(digits))
+        await self.start(digits)
+        await self.journal().format(INFO, force=True)
+
     def kill(self, digits: str) -> None:
         for digit in digits:
             for process in list(self.machines[digit].processes):
@@ -93,6 +100,20 @@ class Quorum:
 
     def disturb(self, digits: str, method: str, fault: Fault = REFUSE) -> None:
         self.faults.update({(digit, method): fault for digit in digits})
+
+    def arrivals(self, digit: str, method: str, error: Exception | None = None) -> list[float]:
+        """Returns a list that gets the time of each such call, in seconds from now. The calls fail
+        with `error`, if there is one."""
+        times_s: list[float] = []
+        begun_s = self.world.loop.time()
+
+        def record() -> None:
+            times_s.append(self.world.loop.time() - begun_s)
+            if error is not None:
+                raise error.with_traceback(None)
+
+        self.disturb(digit, method, record)
+        return times_s
 
     def receivers(self, method: str) -> str:
         return "".join(sorted(digit for digit, called, _ in self.calls if called == method))
@@ -199,6 +220,16 @@ def simulated(story: Callable[..., Awaitable[None]]) -> Callable[..., None]:
 async def pause(seconds: float = 0.05) -> None:
     """Lets virtual time pass. The default suffices for the requests that are under way."""
     await asyncio.sleep(seconds)
+
+
+@contextmanager
+def takes(seconds: float, within_s: float = 0.03) -> Iterator[None]:
+    """Checks the virtual time of a block. The default tolerance covers a few round trips."""
+    loop = asyncio.get_running_loop()
+    begun_s = loop.time()
+    yield
+    took_s = loop.time() - begun_s
+    assert abs(took_s - seconds) <= within_s, f"the block took {took_s} s instead of {seconds} s"
 
 
 async def write(journal: JournalWriter, last: int) -> None:

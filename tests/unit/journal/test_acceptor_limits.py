@@ -6,14 +6,26 @@ import itertools
 from dataclasses import replace
 from typing import Any
 
+import pytest
+
+from hdfsd.base.errors import NewerTxnId
 from hdfsd.base.ids import TxId
+from hdfsd.editlog.codec import LAYOUT_WITH_LENGTH
 from hdfsd.journal.acceptor import Acceptor
-from hdfsd.journal.effects import Append, FetchSegment, InstallSynced, Refuse
+from hdfsd.journal.effects import (
+    Append,
+    FetchSegment,
+    InstallSynced,
+    NoteCommitted,
+    PersistSize,
+    PersistWriterEpoch,
+    Refuse,
+)
 from hdfsd.journal.maintenance import InstallSegment
 from hdfsd.journal.requests import step
 from hdfsd.journal.state import Accepted, JournalState, Place, Segment
 from hdfsd.sim.journals import INFO
-from hdfsd.storage.journal_members import Membership, attach
+from hdfsd.storage.journal_members import JournalSize, Membership, attach, with_size
 from hdfsd.wire.messages import qjournal
 from hdfsd.wire.storage_info import namespace_message
 from tests.support.edit_frames import frame, frames
@@ -187,6 +199,9 @@ def test_a_long_journal_is_described_by_its_newest_segments() -> None:
         "17..17 finalized",
     ]
     assert parts[-1] == "307..310 in progress open"
+    for first in range(1, 24):
+        del acceptor.state.segments[first]
+        assert ("older segments" in acceptor.describe()) == (first < 15)
 
 
 def test_a_purge_needs_no_open_segment() -> None:
@@ -196,3 +211,109 @@ def test_a_purge_needs_no_open_segment() -> None:
         acceptor, "purge_logs", qjournal.PurgeLogsRequestProto(reqInfo=info(), minTxIdToKeep=307)
     )
     assert list(acceptor.state.segments) == [307]
+
+
+def test_refusals_name_the_exact_txids() -> None:
+    for last in range(311, 316):
+        acceptor, request = writing(), batch(info(), 307, 311, last)
+        assert accepts(acceptor, "journal", request)
+        torn = batch(info(serial=SERIAL + 2), 307, last + 1, 2 * last - 300)
+        torn.records = torn.records[:-1]
+        assert (
+            f"txids {last + 1}-{2 * last - 300}:"
+            in step(acceptor, "journal", torn)[-1].fault.message
+        )
+        end = qjournal.FinalizeLogSegmentRequestProto(
+            reqInfo=info(serial=SERIAL + 3), startTxId=307, endTxId=last + (-1) ** last
+        )
+        assert (
+            f"only written up to txid {last} ;"
+            in step(acceptor, "finalize_log_segment", end)[-1].fault.message
+        )
+
+
+def test_a_reader_may_be_one_transaction_ahead() -> None:
+    for synced in (308, 309):
+        acceptor = writing()
+        acceptor.synced(TxId(synced))
+        assert [acceptor.nothing_newer(TxId(synced + more)) for more in AROUND] == [
+            False,
+            False,
+            True,
+        ]
+        with pytest.raises(NewerTxnId):
+            acceptor.nothing_newer(TxId(synced + 2))
+
+
+def test_the_stored_number_of_journalnodes_only_grows() -> None:
+    for more, field in itertools.product(AROUND, ("stored", "declared")):
+        acceptor = writing()
+        acceptor.state.size = 5
+        start = qjournal.StartLogSegmentRequestProto(reqInfo=info(), txid=311)
+        kinds = set(
+            map(
+                type,
+                step(
+                    acceptor,
+                    "start_log_segment",
+                    with_size(start, JournalSize(**{field: 5 + more})),
+                ),
+            )
+        )
+        assert (Refuse in kinds, PersistSize in kinds) == (more < 0, (more, field) == (1, "stored"))
+        assert PersistWriterEpoch not in kinds
+
+
+def test_a_writer_corrects_the_committed_txid_of_a_restarted_journal() -> None:
+    for more in AROUND:
+        acceptor = Acceptor("ns1", "/journal", writing().state)
+        request = qjournal.HeartbeatRequestProto(reqInfo=info(serial=0, committedTxId=308 + more))
+        assert step(acceptor, "heartbeat", request)[:-1] == [NoteCommitted(308 + more)] * abs(more)
+
+
+def test_only_a_later_epoch_starts_a_written_segment_again() -> None:
+    for last, more in itertools.product((None, 307, 308), (0, 1)):
+        acceptor = writing()
+        acceptor.state.put(Segment(307, last, False))
+        start = qjournal.StartLogSegmentRequestProto(reqInfo=info(EPOCH + more), txid=307)
+        assert accepts(acceptor, "start_log_segment", start) == (
+            last is None or (last, more) == (307, 1)
+        )
+
+
+def test_a_recovery_sees_an_accepted_end_only_if_the_file_has_it() -> None:
+    for more, committed in itertools.product(AROUND, repeat=2):
+        acceptor = writing()
+        acceptor.state.accepted[307] = Accepted(307, 310 + more, True, EPOCH)
+        acceptor.state.committed = TxId(committed)
+        request = qjournal.PrepareRecoveryRequestProto(reqInfo=info(), segmentTxId=307)
+        answer = step(acceptor, "prepare_recovery", request)[-1]
+        assert isinstance(answer, Refuse) == bool(more)
+        assert more or answer.message.HasField("lastCommittedTxId") == (committed >= 0)
+
+
+def test_frames_are_checked_in_every_layout_that_has_lengths() -> None:
+    for more in AROUND:
+        acceptor = writing()
+        start = qjournal.StartLogSegmentRequestProto(
+            reqInfo=info(), txid=311, layoutVersion=LAYOUT_WITH_LENGTH + more
+        )
+        step(acceptor, "start_log_segment", start)
+        request = batch(info(serial=SERIAL + 2), 311, 311, 311)
+        request.records = b"noise"
+        assert accepts(acceptor, "journal", request) == (more > 0)
+
+
+def test_a_copied_segment_is_compared_with_those_after_an_unfinished_or_damaged_one() -> None:
+    for before in (Segment(295, 296, False), Segment(295, 301, True, "bad")):
+        acceptor = writing()
+        acceptor.state.put(before)
+        assert not accepts(acceptor, "install_segment", InstallSegment(295, 301))
+
+
+def test_a_recovery_may_end_at_the_first_transaction_but_not_before_it() -> None:
+    for txid in (0, 1):
+        request = qjournal.AcceptRecoveryRequestProto(
+            reqInfo=info(), stateToAccept={"startTxId": txid, "endTxId": txid}
+        )
+        assert accepts(writing(), "accept_recovery", request) == bool(txid)

@@ -10,7 +10,8 @@ from hypothesis import strategies as st
 
 from hdfsd.base.errors import EditsCacheMiss
 from hdfsd.base.ids import TxId
-from hdfsd.journal.cache import EditsCache, SharedLimit
+from hdfsd.editlog.codec import LAYOUT_WITH_LENGTH
+from hdfsd.journal.cache import READERS_MAX, EditsCache, SharedLimit
 from hdfsd.journal.effects import Append
 from tests.support.edit_frames import frame
 
@@ -135,3 +136,62 @@ def test_the_last_writer_keeps_most_of_the_shared_limit() -> None:
     first.clear()
     fill(third, 12)
     assert (first.size_bytes, second.first_txid, third.first_txid) == (0, 3, 1)
+
+
+@pytest.mark.parametrize(
+    ("capacity", "count"), [(17 * 256, 1), (51 * 256 + 255, 3), (52 * 256, 4), (1 << 30, 241)]
+)
+def test_a_small_share_of_the_cache_is_dropped_at_a_time(capacity: int, count: int) -> None:
+    cache = EditsCache(capacity)
+    for txid in range(300, 302 + 2 * count):
+        cache.store(run(txid, txid), -67)
+    assert [cache.drop_oldest() for _ in range(2)] == [17 * count] * 2
+    assert cache.first_txid == 300 + 2 * count
+
+
+@pytest.mark.parametrize("others", [READERS_MAX - 1, READERS_MAX])
+def test_the_tailer_that_was_silent_longest_is_forgotten(others: int) -> None:
+    cache = EditsCache(1000, kept_bytes=0)
+    for txid in (1, 2):
+        cache.store(run(txid, txid), -67)
+    cache.note_position(b"silent", TxId(1))
+    for number in range(others):
+        cache.note_position(b"%d" % number, TxId(2))
+    assert cache.first_txid == (2 if others == READERS_MAX else 1)
+
+
+@pytest.mark.parametrize(("limit", "first"), [(50, 2), (51, 1), (52, 1)])
+def test_the_shared_limit_binds_a_single_cache_too(limit: int, first: int) -> None:
+    cache = EditsCache(1000, SharedLimit(limit))
+    for txid in (1, 2, 3):
+        cache.store(run(txid, txid), -67)
+    assert cache.first_txid == first
+
+
+@pytest.mark.parametrize("start", range(4, 14))
+def test_a_segment_may_start_again_anywhere_in_the_cache(start: int) -> None:
+    cache = EditsCache(1000)
+    for first, last in ((3, 6), (7, 7), (8, 12)):
+        cache.store(run(first, last), -67)
+    cache.drop_from(TxId(start))
+    assert cache.retrieve(TxId(3), 99) == (start - 3, HEADER + run(3, start - 1).data)
+    with pytest.raises(EditsCacheMiss, match=f"containing {start - 3} transactions"):
+        cache.retrieve(TxId(2), 1)
+    cache.drop_from(TxId(3))
+    assert (cache.first_txid, cache.size_bytes) == (0, 0)
+
+
+@pytest.mark.parametrize(("more", "count"), [(-1, 2), (0, 2), (1, 1)])
+def test_batches_are_joined_only_if_their_layout_has_lengths(more: int, count: int) -> None:
+    cache = EditsCache(1 << 20)
+    for txid in (1, 2):
+        cache.store(run(txid, txid), LAYOUT_WITH_LENGTH + more)
+    assert cache.drop_oldest() == 17 * count
+
+
+def test_a_batch_stays_while_a_tailer_needs_a_part_of_it() -> None:
+    cache = EditsCache(1000, kept_bytes=0)
+    cache.store(run(3, 6), -67)
+    for since in range(1, 8):
+        cache.note_position(b"standby", TxId(since))
+        assert cache.first_txid == (3 if since <= 6 else 0)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -83,5 +84,52 @@ def test_only_a_member_of_a_stable_set_formats_itself(
 
 def test_the_peers_take_turns_as_the_first_source() -> None:
     offers = dict.fromkeys(nodes("123"), PeerView(WHOLE, TxId(0), TxId(0), ""))
-    for turn, order in enumerate(["123", "231", "312"] * 2):
+    for turn, order in enumerate(["123", "231", "312"] * 3):
         assert catchup.plan({}, None, offers, turn).wanted[0].sources == nodes(order)
+
+
+def test_more_peers_than_needed_may_answer() -> None:
+    peer = catchup.PeerIdentity(INFO.storage, Epoch(8), TxId(0))
+    ours, view = {one.first_txid: one for one in WHOLE}, PeerView(WHOLE, TxId(0), TxId(0), "")
+    for digits in ("12", "123", "1234"):
+        adopt = catchup.adoption(dict.fromkeys(nodes(digits), peer), 5).adopt
+        missing = catchup.still_missing(ours, TxId(315), dict.fromkeys(nodes(digits), view), 5)
+        assert (adopt is not None) == (missing is None) == (digits != "12")
+
+
+def test_peers_that_differ_format_nothing_in_any_order() -> None:
+    peers = [
+        catchup.PeerIdentity(replace(INFO.storage, ctime_ms=ms), Epoch(8), TxId(1)) for ms in (1, 2)
+    ]
+    for order in (peers, peers[::-1]):
+        assert catchup.adoption(dict(zip(nodes("12"), order)), 3).adopt is None
+
+
+@pytest.mark.parametrize("asked", ["12", "1234"])
+def test_a_journal_that_can_not_tell_which_member_it_is_stays_empty(asked: str) -> None:
+    peer = catchup.PeerIdentity(
+        INFO.storage, Epoch(8), TxId(1), Membership(nodes("1234"), version=3)
+    )
+    assert catchup.adoption(dict.fromkeys(nodes(asked), peer), 4, nodes("1234")).adopt is None
+
+
+def test_the_first_missing_transactions_are_named() -> None:
+    for end, first in itertools.product((302, 303), (306, 307)):
+        ours = {301: Segment(301, end, True), first: Segment(first, 310, True)}
+        assert (
+            catchup.still_missing(ours, TxId(310), views(), 3)
+            == f"transactions {end + 1}..{first - 1} are not here yet"
+        )
+    assert catchup.still_missing({}, TxId(310), views(*WHOLE), 3) == "segment 301 is not here yet"
+
+
+def test_overlapping_segments_do_not_follow_each_other() -> None:
+    ours = {301: Segment(301, 305, True), 304: Segment(304, 310, True)}
+    assert len(catchup.from_first_gap(list(ours.values()))) == 2
+    assert catchup.still_missing(ours, TxId(310), views(), 3) is not None
+    assert [catchup.continues(ours, TxId(first)) for first in (1, 2, 304)] == [True, False, False]
+
+
+def test_the_next_comparison_begins_at_the_last_finalized_txid() -> None:
+    for found, txid in [({}, 0), (views(), 0), (views(*WHOLE), 315)]:
+        assert catchup.compared_txid(found.values(), None) == txid

@@ -72,7 +72,17 @@ async def test_only_the_requested_transactions_are_kept(quorum: Quorum) -> None:
 
 @simulated
 async def test_the_bandwidth_is_kept_in_virtual_time(quorum: Quorum) -> None:
-    for bandwidth in (1, 70):
+    for bandwidth in (1, 70, 1300):
         begun_s = quorum.world.loop.time()
         await download(quorum, bandwidth=bandwidth)
         assert quorum.world.loop.time() - begun_s == pytest.approx(len(WHOLE) / bandwidth, abs=0.02)
+
+
+@simulated
+async def test_a_segment_is_fetched_only_if_it_fits(quorum: Quorum) -> None:
+    platter = quorum.client.disk.platter
+    platter.capacity_bytes = platter.used_bytes + len(WHOLE) - 1
+    with pytest.raises(IOFault, match="no space for"):
+        await download(quorum)
+    platter.capacity_bytes += 1
+    assert await download(quorum) == WHOLE

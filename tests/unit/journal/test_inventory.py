@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import zlib
+
 import pytest
 
 from hdfsd.base.errors import CorruptData
@@ -9,8 +11,8 @@ from hdfsd.base.ids import Epoch, TxId
 from hdfsd.editlog.files import TXID_MAX
 from hdfsd.editlog.segment_end import SECTOR_BYTES
 from hdfsd.journal import effects
-from hdfsd.journal.inventory import FileEnd, Inventory, Listed, losses, parse, render
-from hdfsd.journal.state import Accepted, Segment
+from hdfsd.journal.inventory import FileEnd, Inventory, Listed, is_shortened, losses, parse, render
+from hdfsd.journal.state import Accepted, JournalState, Segment
 
 ONE, NINE = TxId(1), TxId(9)
 OPEN = Inventory(segments=(Listed(ONE),))
@@ -61,3 +63,61 @@ def test_a_missing_segment_matters_until_a_later_one_has_transactions() -> None:
     end = FileEnd(100, lacks_padding=False)
     assert lost(OPEN, end=end) == lost(OPEN, Segment(NINE, None, False), end=end) == [1]
     assert lost(OPEN, Segment(NINE, NINE, False), end=end) == []
+
+
+@pytest.mark.parametrize("body", [b"7", b"[]", b"x"])
+def test_a_valid_checksum_does_not_make_an_inventory(body: bytes) -> None:
+    with pytest.raises(CorruptData, match="f at offset 0: not an inventory"):
+        parse(b"%08x %s" % (zlib.crc32(body), body), "f")
+
+
+def test_only_the_listed_recovery_is_withdrawn() -> None:
+    listed = Inventory(accepted=Accepted(TxId(300), TxId(305), True, Epoch(2)))
+    for first in range(299, 302):
+        assert listed.before(effects.DropAccepted(TxId(first)), 0) == (
+            Inventory() if first == 300 else listed
+        )
+
+
+def test_only_a_later_promise_outdates_the_inventory() -> None:
+    found = map(Inventory(Epoch(300)).is_outdated, [b"299\n", b"300\n", b"301\n", b"x"])
+    assert list(found) == [False, False, True, False]
+
+
+def test_the_newest_two_segments_and_the_newest_recovery_are_listed() -> None:
+    listed, state = Inventory(), JournalState()
+    for first in map(TxId, (1, 9, 3, 7, 5)):
+        listed = listed.after(effects.InstallSynced(first, first))
+        state.put(Segment(first, first, True, "bad" * (first == 7)))
+        state.accepted[first] = Accepted(first, first, True, Epoch(1))
+    assert listed.segments == (Listed(TxId(7), 0), Listed(NINE, 0))
+    assert Inventory().renewed(state, {}) == Inventory(
+        segments=listed.segments, accepted=state.accepted[NINE]
+    )
+
+
+def test_a_file_may_be_longer_than_its_claim() -> None:
+    found, end = Segment(ONE, TxId(3), False), FileEnd(71, lacks_padding=True)
+    assert lost(Inventory(segments=(Listed(ONE, 70),)), found, end=end) == []
+    assert lost(OPEN, found, end=end, accepted=2) == []
+    assert lost(OPEN, Segment(ONE, None, False), end=end, accepted=1) == [1]
+
+
+def test_a_lost_segment_is_noticed_after_a_finalized_one() -> None:
+    listed = Inventory(segments=(Listed(ONE, 0), Listed(NINE)))
+    assert lost(listed, Segment(ONE, TxId(8), True), end=FileEnd(0, lacks_padding=False)) == [9]
+
+
+def test_each_missing_segment_after_the_newest_transaction_is_lost() -> None:
+    listed, end = (
+        Inventory(segments=(Listed(TxId(5)), Listed(NINE))),
+        FileEnd(0, lacks_padding=False),
+    )
+    assert lost(listed, end=end) == [5, 9]
+    assert lost(listed, Segment(ONE, ONE, True), Segment(NINE, NINE, False), end=end) == []
+
+
+def test_a_file_that_was_edited_is_not_shortened() -> None:
+    assert [
+        data for data in (b"", b"1", b"11\n", b"12\n", b"13\n") if is_shortened(data, b"12\n")
+    ] == [b"", b"1"]

@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import errno
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -15,7 +17,7 @@ from hdfsd.base.ids import StorageInfo, TxId
 from hdfsd.io.clock import RealClock
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.journal.cache import EditsCache
-from hdfsd.journal.effects import Format
+from hdfsd.journal.effects import Append, Format
 from hdfsd.journal.journal import HostedJournal
 from hdfsd.journal.store import JournalStore
 from hdfsd.wire.messages import Message, qjournal
@@ -300,3 +302,47 @@ def test_an_unformatted_journal(tmp_path: Path) -> None:
             await rig.start()
 
     play(tmp_path, story, formatted=False)
+
+
+@pytest.mark.parametrize(("limit", "syncs"), [(33, 3), (34, 3), (35, 2)])
+def test_a_group_ends_at_its_size_limit(tmp_path: Path, limit: int, syncs: int) -> None:
+    async def story(rig: Rig) -> None:
+        rig.store.sizes = replace(rig.store.sizes, synced_group_bytes=limit)
+        await asyncio.gather(*(rig.batch(txid, txid) for txid in range(1, 7)))
+        assert rig.order.count("sync") == syncs
+
+    play(tmp_path, story)
+
+
+def test_only_a_waiting_later_epoch_supersedes_a_download(tmp_path: Path) -> None:
+    async def story(rig: Rig) -> None:
+        rig.batch(1, 1)
+        rig.submit("new_epoch", qjournal.NewEpochRequestProto(epoch=300), "epoch")
+        assert list(map(rig.store.is_superseded, range(299, 302))) == [True, False, False]
+
+    play(tmp_path, story)
+
+
+def test_the_fast_path_does_not_overtake_a_request_or_a_sync(tmp_path: Path) -> None:
+    async def story(rig: Rig) -> None:
+        rig.store.append_now = lambda data: True
+        rig.store.gate.clear()
+        answer = rig.batch(1, 1)
+        assert not rig.journal.append_now((1, 99, 0, 1), Append(1, 1, frame(1)))
+        await until(lambda: "sync" in rig.order)
+        assert not rig.journal.append_now((1, 99, 0, 1), Append(2, 2, frame(2)))
+        rig.store.gate.set()
+        await answer
+        assert rig.journal.append_now((1, 99, 0, 1), Append(2, 2, frame(2)))
+
+    play(tmp_path, story)
+
+
+def test_a_sync_is_timed_in_whole_microseconds(tmp_path: Path) -> None:
+    async def story(rig: Rig) -> None:
+        times_ns = iter([1_234_567, 1_234_567 + 7_000_500])
+        rig.store.clock = SimpleNamespace(now_ns=times_ns.__next__, now_ms=int, wall_ms=int)
+        await rig.batch(1, 1)
+        assert rig.journal.metrics.syncs_micros == 7000
+
+    play(tmp_path, story)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 import pytest
 
 from hdfsd.base.errors import CorruptData, IllegalArgument
@@ -129,3 +131,49 @@ def test_a_membership_has_a_checksum_unless_an_earlier_release_wrote_it() -> Non
     assert layout.parse_place(stored.partition(b', "crc32"')[0] + b"}", "file") == place
     with pytest.raises(CorruptData, match="wrong checksum"):
         layout.parse_place(stored.replace(b"jn2", b"jn3"), "file")
+
+
+@pytest.mark.parametrize(
+    ("prefix", "size"),
+    [
+        ("7f", 127),
+        ("8001", 128),
+        ("ff01", 255),
+        ("ac02", 300),
+        ("818001", 16385),
+        ("8c80808000", 12),
+    ],
+)
+def test_a_paxos_file_may_have_a_length_of_several_bytes(prefix: str, size: int) -> None:
+    """Fields that this release does not know precede the known ones."""
+    unknown = b"\x78\x81\x01" * (size % 2) + b"\x78\x01" * ((size - 10) // 2 - size % 2)
+    data = bytes.fromhex(prefix) + unknown + bytes.fromhex("0a060801100518011004")
+    for text in (b"", b"\nfor human readers"):
+        assert layout.parse_paxos(data + text, "f").acceptedInEpoch == 4
+    with pytest.raises(CorruptData, match="too short"):
+        layout.parse_paxos(data[:-1], "f")
+
+
+@pytest.mark.parametrize(
+    ("parse", "data"),
+    [
+        (layout.parse_long, b"x"),
+        (layout.parse_committed, b"x"),
+        (layout.parse_paxos, b"\0\0"),
+        (layout.parse_paxos, b"\x80" * 5 + b"\x01"),
+        (layout.parse_place, b"x"),
+        (layout.parse_place, b"{}"),
+    ],
+)
+def test_a_small_file_of_noise_is_damaged_from_its_start(
+    parse: Callable[[bytes, str], object], data: bytes
+) -> None:
+    with pytest.raises(CorruptData, match=r"^f at offset 0: "):
+        parse(data, "f")
+
+
+def test_only_the_first_files_of_a_format_may_be_formatted_over() -> None:
+    begun = ["paxos", "last-promised-epoch.tmp", "VERSION.tmp"]
+    assert layout.is_unfinished_format(begun)
+    for other in ("README", "VERSION", "edits_inprogress_0000000000000000001"):
+        assert not layout.is_unfinished_format([*begun, other])

@@ -34,6 +34,8 @@ def test_format() -> None:
     effects = step(journal, "format", format_request())
     assert effects[0] == Format(StorageInfo(-67, 5, 17, "CID-b"))
     assert journal.check_formatted().namespace_id == 5
+    assert journal.state.has_current
+    assert isinstance(step(journal, "format", format_request())[0], Refuse)
 
 
 def test_format_needs_a_namespace_id() -> None:

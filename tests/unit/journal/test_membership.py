@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from itertools import product
+
 from hdfsd.base.ids import Address, Epoch, NamespaceInfo, StorageInfo
 from hdfsd.journal.acceptor import Acceptor
 from hdfsd.journal.effects import Format, Refuse
@@ -54,3 +57,34 @@ def test_a_resumed_change_keeps_the_copies_and_a_new_one_does_not() -> None:
     assert not {Format, Refuse} & ask(journal(COPYING, "d:1"), "join_journal", resumed, 3)
     again = COPYING.ended().begun((A, B, D))
     assert Format in ask(journal(COPYING, "d:1"), "join_journal", again, 2)
+
+
+def test_a_request_to_join_needs_the_promised_epoch_and_the_stored_version() -> None:
+    own = replace(COPYING, epoch=500, version=7)
+    for promised, epoch, version in product((500, 501), (499, 500, 501, 502), (6, 7, 8)):
+        acceptor = journal(own, "d:1")
+        acceptor.state.promised, acceptor.open_first = Epoch(promised), 1
+        record = replace(own, epoch=epoch, version=version)
+        kinds = ask(acceptor, "join_journal", record, epoch)
+        is_current = epoch >= promised and record.rank >= own.rank
+        assert (Refuse in kinds, Format in kinds) == (not is_current, is_current and version != 7)
+        assert (acceptor.open_first is None) == (
+            Format in kinds or (is_current and epoch > promised)
+        )
+
+
+def test_a_site_file_with_more_or_fewer_journalnodes_admits_no_writer_without_a_record() -> None:
+    for configured in [(A, B), (A, B, C, D)]:
+        assert ask(journal(FINISHED, "a:1", *configured), "new_epoch", None, 9) == {Refuse}
+
+
+def test_only_a_joining_journalnode_is_formatted_and_only_for_a_namespace() -> None:
+    for namespace_id, name in product((0, 1), ("a:1", "d:1")):
+        info = replace(INFO, storage=replace(INFO.storage, namespace_id=namespace_id))
+        request = qjournal.NewEpochRequestProto(nsInfo=namespace_message(info), epoch=2)
+        effects = step(
+            Acceptor("ns", "/ns", JournalState()),
+            "join_journal",
+            attach(request, COPYING, {"name": name}),
+        )
+        assert isinstance(effects[0], Format if (namespace_id, name) == (1, "d:1") else Refuse)

@@ -93,6 +93,8 @@ def test_a_journal_in_use_stops_the_start(tmp_path: Path) -> None:
     [
         ("http://127.0.0.1:8480/getJournal?jid=a", True),
         ("http://127.0.0.1:8481/getJournal", False),
+        ("http://127.0.0.1:8479/getJournal", False),
+        ("http://10.0.0.1:8480/getJournal", False),
         ("http://other:8480/getJournal", False),
         ("http://127.0.0.1:99999999/x", False),
         ("", False),

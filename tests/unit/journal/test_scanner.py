@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+from unittest.mock import patch
+
+import pytest
+
 from hdfsd.config.settings.metadata_scan import MetadataScanSettings
 from hdfsd.editlog.files import finalized_name
 from hdfsd.journal.stored_segments import SEEK_BYTES
@@ -27,3 +31,26 @@ async def test_closed_segments_are_verified_at_the_configured_pace(quorum: Quoru
         await pause(pause_s)
         assert journal.sync_status.segments_verified == verified
         assert [one.first_txid for one in journal.acceptor.state.damaged] == damaged
+
+
+@simulated
+async def test_a_short_period_also_shortens_the_first_delay(quorum: Quorum) -> None:
+    await quorum.writer(3)
+    await quorum.start("1", scan=MetadataScanSettings(period_ms=2500, bytes_per_s=0))
+    for pause_s, verified in [(2.4, 0), (0.1, 1), (2.4, 1), (0.1, 2)]:
+        await pause(pause_s)
+        assert quorum.hosted("1").sync_status.segments_verified == verified
+
+
+@simulated
+async def test_the_scans_keep_their_times_after_one_has_failed(quorum: Quorum) -> None:
+    async def fail(*_: object) -> None:
+        times_s.append(quorum.world.loop.time() - begun_s)
+        raise OSError("too many open files")
+
+    times_s: list[float] = []
+    begun_s = quorum.world.loop.time()
+    with patch("hdfsd.journal.scanner.scan", fail):
+        await quorum.start("1", scan=MetadataScanSettings(period_ms=90_500, bytes_per_s=0))
+        await pause(101)
+    assert times_s == pytest.approx([10.004, 100.504], abs=0.004)

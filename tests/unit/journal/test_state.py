@@ -14,6 +14,8 @@ def test_an_empty_segment_does_not_count() -> None:
         TxId(6): Segment(TxId(6), None, False),
     }
     assert state.highest_txid == 5
+    state.put(Segment(TxId(6), TxId(8), False))
+    assert state.highest_txid == 8
 
 
 def test_segments_stay_in_order_and_old_ones_are_skipped() -> None:

@@ -8,9 +8,10 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import QuorumLost
-from hdfsd.base.ids import Epoch
+from hdfsd.base.ids import Epoch, TxId
 from hdfsd.editlog.files import finalized_name
-from hdfsd.journal.effects import PersistPlace, PersistPromise
+from hdfsd.journal.effects import NoteCommitted, PersistPlace, PersistPromise
+from hdfsd.journal.maintenance import VerifySegment
 from hdfsd.journal.peers import Peer
 from hdfsd.journal.state import Place
 from hdfsd.quorum import eras
@@ -19,7 +20,7 @@ from hdfsd.quorum.restore_point import RESTORED_EPOCH
 from hdfsd.sim.journals import CURRENT_DIR
 from hdfsd.storage.journal_members import Membership
 from tests.support.edit_frames import frames
-from tests.support.fakes.simulated_quorum import SETTINGS, Quorum, nodes, pause, simulated
+from tests.support.fakes.simulated_quorum import SETTINGS, Quorum, nodes, pause, roll, simulated
 
 
 async def miss_segments(quorum: Quorum) -> QuorumJournal:
@@ -166,3 +167,103 @@ async def test_old_segments_are_compared_again_from_time_to_time(
     await pause(4.5)
     asked = [one.sinceTxId for _, method, one in quorum.calls if method.endswith("from_journal")]
     assert asked[::2] == [0, 8, 8, 0, 8]
+
+
+ASK = "get_edit_log_manifest_from_journal"
+
+
+@pytest.mark.parametrize(("members", "needed"), [("12", 1), ("1234", 2), ("12345", 3)])
+@simulated
+async def test_an_empty_journal_needs_a_peer_from_every_majority(
+    quorum: Quorum, members: str, needed: int
+) -> None:
+    await quorum.resize(members)
+    await roll(await quorum.writer(3), 1)
+    await pause()
+    quorum.kill("1")
+    quorum.platter("1").lose(CURRENT_DIR)
+    quorum.disturb(members[needed:], ASK)
+    await quorum.start("1", sync_enabled=True, sync_may_format=True, sync_interval_ms=1000)
+    assert quorum.platter("1").find(CURRENT_DIR) is None
+    del quorum.faults[members[needed], ASK]
+    await pause(1.5)
+    assert (quorum.finalized("1"), quorum.hosted("1").acceptor.state.learn_until) == (
+        frames(1, 3),
+        None,
+    )
+
+
+@pytest.mark.parametrize(("members", "needed"), [("123", 2), ("1234", 3), ("12345", 3)])
+@simulated
+async def test_only_a_majority_corrects_a_committed_txid(
+    quorum: Quorum, members: str, needed: int
+) -> None:
+    await quorum.resize(members)
+    quorum.disturb("1", "journal")
+    await (await quorum.writer(3, 5)).close()
+    await quorum.hosted("1").store.execute(NoteCommitted(TxId(99)))
+    quorum.disturb(members[needed:], ASK)
+    await quorum.start("1", sync_enabled=True, sync_interval_ms=1500)
+    del quorum.faults[members[needed], ASK]
+    journal = quorum.hosted("1")
+    for pause_s, committed in [(1.3, 99), (0.3, 3)]:
+        await pause(pause_s)
+        assert (journal.acceptor.state.committed, journal.sync_status.peers_committed) == (
+            committed,
+            3,
+        )
+
+
+@simulated
+async def test_an_absent_peer_is_logged_once_and_tried_twice_a_second(
+    quorum: Quorum, caplog: pytest.LogCaptureFixture
+) -> None:
+    quorum.kill("1")
+    await quorum.start("3", sync_enabled=True, sync_interval_ms=2000)
+    await pause(2)
+    await quorum.start("1")
+    asked_s = quorum.arrivals("1", ASK)
+    await pause(1)
+    assert asked_s == [pytest.approx(0.42, abs=0.04)]
+    assert caplog.text.count("no manifest from jn1") == 1
+
+
+@simulated
+async def test_a_long_interval_is_kept_exactly(quorum: Quorum) -> None:
+    asked_s = quorum.arrivals("1", ASK)
+    await quorum.start("3", sync_enabled=True, sync_interval_ms=90_500)
+    await pause(100)
+    assert asked_s == pytest.approx([0, 90.5], abs=0.03)
+
+
+@simulated
+async def test_a_single_journalnode_does_not_miss_its_peers(
+    quorum: Quorum, caplog: pytest.LogCaptureFixture
+) -> None:
+    await quorum.resize("1")
+    await quorum.start("1", sync_enabled=True)
+    assert "can't be fetched" not in caplog.text
+
+
+@simulated
+async def test_an_old_segment_that_turns_out_damaged_is_copied_again(quorum: Quorum) -> None:
+    await quorum.writer(3, 5, 8, 9)
+    await quorum.start("3", sync_enabled=True)
+    quorum.platter("3").corrupt(f"{CURRENT_DIR}/{finalized_name(1, 3)}", 20)
+    await quorum.hosted("3").perform("verify_segment", VerifySegment(TxId(1)))
+    await pause(20)
+    status = quorum.hosted("3").sync_status
+    assert (quorum.finalized("3"), status.segments_synced, status.rounds) == (frames(1, 8), 1, 2)
+
+
+@simulated
+async def test_a_new_peer_is_asked_for_the_old_segments_too(quorum: Quorum) -> None:
+    await quorum.writer(3, 5)
+    await quorum.start("24", sync_enabled=True, sync_interval_ms=1000)
+    quorum.hosted("2").acceptor.state.place = Place(Membership(nodes("124"), version=3), "jn2:8485")
+    quorum.calls.clear()
+    await pause(1)
+    assert {(at, one.sinceTxId) for at, method, one in quorum.calls if method == ASK} == {
+        ("1", 0),
+        ("4", 0),
+    }

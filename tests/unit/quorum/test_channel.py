@@ -18,6 +18,7 @@ from hdfsd.quorum.channel import EncodedBatch, JournalChannel
 from hdfsd.rpc.server import DEFERRED, RpcServer
 from hdfsd.wire.messages import Message, qjournal
 from hdfsd.wire.services import QJOURNAL_PROTOCOL
+from tests.support.waiting import until
 
 
 class Scripted:
@@ -294,5 +295,34 @@ def test_a_hadoop_journal_with_an_outdated_cache_is_a_cache_miss() -> None:
         rig.server.memory.editLog = b""
         with pytest.raises(EditsCacheMiss, match="holds newer transactions"):
             await rig.channel.read("getJournaledEdits", request, 20_000)
+
+    play(story)
+
+
+def test_a_journal_is_in_a_segment_once_it_has_confirmed_the_newest_start() -> None:
+    async def story(rig: Rig) -> None:
+        starts = [rig.channel.start_segment(TxId(first), -67, 20_000) for first in (1, 2)]
+        await rig.server.expect("start 1", "start 2")
+        rig.channel.committed_txid = TxId(1)
+        rig.channel.heartbeat()
+        for started in starts:
+            assert not rig.channel.is_in_segment
+            rig.server.answer()
+            await started
+        assert rig.channel.is_in_segment
+        assert len(rig.server.got) == 2
+
+    play(story)
+
+
+def test_no_batch_counts_after_a_failed_one_of_its_segment() -> None:
+    async def story(rig: Rig) -> None:
+        rig.send(1, 1)
+        rig.send(2, 2)
+        await rig.server.expect("1-1", "2-2")
+        rig.server.answer(error=IOFault("disk"))
+        rig.server.answer()
+        await until(lambda: not rig.channel.queued_bytes)
+        assert (rig.channel.acked_txid, rig.channel.known_txid) == (0, 0)
 
     play(story)

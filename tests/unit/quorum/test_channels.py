@@ -12,8 +12,9 @@ from hdfsd.base.errors import ConfigError, QuorumLost
 from hdfsd.base.ids import Address
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.quorum.channels import JournalChannels
+from hdfsd.storage.journal_members import Membership
 from tests.support.edit_frames import frames
-from tests.support.fakes.simulated_quorum import REFUSE, SILENT, Quorum, nodes, simulated
+from tests.support.fakes.simulated_quorum import REFUSE, SILENT, Quorum, nodes, simulated, takes
 from tests.support.real.journal_rig import NAMESPACE, SETTINGS, Rig, play, read_all, write
 
 
@@ -105,3 +106,70 @@ async def test_an_even_number_of_journalnodes_is_warned_of(
         quorum.address = replace(quorum.address, nodes=nodes("123456"[:count]))
         quorum.journal()
     assert [text[0] for text in caplog.messages if "odd number" in text] == ["2", "4", "6"]
+
+
+@simulated
+async def test_no_number_of_copies_proves_open_edits_in_a_joint_state(quorum: Quorum) -> None:
+    channels = quorum.journal().channels
+    for target in ("124", "145", "456"):
+        channels.use(Membership(nodes("123")).begun(nodes(target)).joint())
+        assert channels.copies_needed > len(channels.by_journal)
+
+
+@simulated
+async def test_a_wait_is_logged_after_the_same_time_in_an_old_process(
+    quorum: Quorum, caplog: pytest.LogCaptureFixture
+) -> None:
+    writer = await quorum.writer()
+    for delay_s in (1.9, 3.1) * 3:
+        caplog.clear()
+        quorum.disturb("23", "heartbeat", delay_s)
+        await writer.confirm()
+        assert caplog.text.count("still waiting") == (delay_s > 2)
+
+
+@simulated
+async def test_a_writer_follows_a_higher_record_only_if_it_has_the_same_voters(
+    quorum: Quorum,
+) -> None:
+    writer = await quorum.writer(5)
+    writer.channels.known.note(Membership(nodes("321"), version=1, epoch=1))
+    assert await writer.newest_txid() == 5
+    for version, digits in enumerate(("12", "1234", "124"), 2):
+        writer.channels.known.note(Membership(nodes(digits), version=version, epoch=2))
+        with pytest.raises(QuorumLost, match="another writer has changed the JournalNodes"):
+            await writer.newest_txid()
+
+
+@simulated
+async def test_a_read_is_repeated_if_the_members_have_changed_under_it(quorum: Quorum) -> None:
+    async def read() -> int:
+        version = channels.membership.version
+        if version < 4:
+            change = channels.use if version % 2 else channels.known.note
+            change(Membership(nodes("123"), version=version + 1))
+        if version < 2:
+            raise QuorumLost("read", {})
+        return version
+
+    channels = quorum.journal().channels
+    assert await channels.following(read) == 4
+
+
+@simulated
+async def test_only_a_read_without_a_majority_waits_for_the_record_of_the_rest(
+    quorum: Quorum,
+) -> None:
+    writer = await quorum.writer()
+    writer.channels.known.patience_ms = 700
+    for method in ("get_journal_state", "heartbeat"):
+        quorum.disturb("3", method, SILENT)
+    with takes(0):
+        await writer.is_moved()
+    for method, call, wait_s in [
+        ("get_journal_state", writer.is_moved, 0.7),
+        ("heartbeat", writer.confirm, 0),
+    ]:
+        quorum.disturb("12", method)
+        with takes(wait_s), pytest.raises(QuorumLost):
+            await call()

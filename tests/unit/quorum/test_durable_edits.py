@@ -102,3 +102,20 @@ def test_newest() -> None:
     assert newest([done(1, 9), open_(10, 12)], [done(1, 9)]) == 9
     assert newest([open_(10, 12)], [open_(10, 12)]) == 12
     assert newest([open_(1, 10)], [done(1, 8)], [open_(1, 10)]) == 8
+
+
+def test_a_chain_ends_at_the_first_segment_that_does_not_follow_exactly() -> None:
+    for end, step, since in itertools.product((308, 309), (0, 1, 2), (300, 301, 303)):
+        head, names = [done(1, 299), done(300, 303), done(304, end)], ["300-303", f"304-{end}"]
+        for last in (done(end + step, end + step), open_(end + step, end + step)):
+            found = [text.split()[0].rstrip("*") for text in draw(since, [last, *head], [last])]
+            assert found == names + [f"{end + 1}-{end + 1}"] * (step == 1)
+
+
+def test_the_end_is_that_of_the_shortest_copy_in_the_best_majority() -> None:
+    manifests = {NodeId(str(last)): [open_(1, last)] for last in range(301, 308)}
+    for needed in range(1, 8):
+        assert newest_txid(manifests, needed) == 308 - needed
+        tail = durable_tail(TxId(5), [run("a" * count) for count in range(301, 308)], needed)
+        assert (tail.run.count, tail.more_possible) == (308 - needed, needed > 1)
+    assert not durable_tail(TxId(5), [run("a" * 300) for _ in range(2)], 2).more_possible

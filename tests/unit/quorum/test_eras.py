@@ -73,3 +73,16 @@ def test_two_eras_and_a_failure_lose_the_vote() -> None:
     votes.answer(B, "new", 1)
     votes.fail(C, "down")
     assert votes.verdict is VoteResult.LOST
+
+
+def test_the_first_epoch_of_an_era_follows_its_announcement() -> None:
+    promises = [0, 1, 2, epoch(3, -1), epoch(3, 0), epoch(3, 1), MOVED_EPOCH, MOVED_EPOCH + 1]
+    assert list(map(eras.era_at, promises)) == [None, 0, 0, 2, 2, 3, None, None]
+    for skipped in range(4):
+        assert eras.first_epoch(epoch(2, 7), skipped) == epoch(3 + skipped, 1)
+
+
+def test_a_proposal_must_end_the_era_that_the_journal_is_in() -> None:
+    for era in range(299, 302):
+        proposal = attach(qjournal.NewEpochRequestProto(), None, {eras.ERA: era})
+        assert eras.may_promise(epoch(300, 7), epoch(900, 1), proposal) == (era == 300)

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator
+from itertools import product
 from typing import Any
 
 import pytest
 
 from hdfsd.base.errors import CorruptData, FileNotFound, IOFault
 from hdfsd.base.ids import TxId
-from hdfsd.quorum.fetch import SegmentStream
-from tests.support.edit_frames import frames
+from hdfsd.quorum.fetch import ComparedStreams, SegmentStream
+from tests.support.edit_frames import frame, frames
 
 HEADER = bytes.fromhex("ffffffbd00000000")
 
@@ -90,6 +91,8 @@ def test_a_copy_that_is_too_short(body: bytes, text: str) -> None:
     ("peer", "fault", "text"),
     [
         (Peer(b"", status=404), FileNotFound, "HTTP 404"),
+        (Peer(b"", status=403), IOFault, "HTTP 403"),
+        (Peer(b"", status=101), IOFault, "HTTP 101"),
         (Peer(b"", status=500), IOFault, "HTTP 500"),
         (Peer(b"", told=False), IOFault, "No Content-"),
     ],
@@ -97,6 +100,44 @@ def test_a_copy_that_is_too_short(body: bytes, text: str) -> None:
 def test_a_journal_that_does_not_serve_the_segment(
     peer: Peer, fault: type[Exception], text: str
 ) -> None:
-    with pytest.raises(fault, match=text):
+    with pytest.raises(fault, match=text) as caught:
         asyncio.run(opened(peer))
+    assert caught.type is fault
     assert peer.closed
+
+
+def test_pieces_are_joined_up_to_either_limit_or_the_damage() -> None:
+    async def story() -> None:
+        size = len(frame(1))
+        for since, max_txns, fitting, less in product((1, 3, 6), (1, 4, 5, 9), (3, 7, 20), (0, 1)):
+            stream = await opened(Peer(HEADER + frames(1, 12), size))
+            run = await stream.take_many(TxId(since), max_txns, fitting * size - less)
+            last = min(since + min(max_txns, fitting) - 1, 12)
+            assert (run.last_txid, run.data) == (last, frames(since, last))
+            if last < 12:
+                assert await stream.take_many(TxId(since), 1, size) is None
+        with pytest.raises(CorruptData):
+            await stream.take_many(TxId(13), 1, size)
+
+    asyncio.run(story())
+
+
+@pytest.mark.parametrize("max_txns", [1, 3, 7, 100])
+@pytest.mark.parametrize("pieces", [(17, 50, 1000), (120, 70, 17), (1000, 1000, 40)])
+def test_copies_that_arrive_unevenly_are_read_in_one_pass(
+    max_txns: int, pieces: tuple[int, ...]
+) -> None:
+    async def story() -> None:
+        for ends in [(25, 25, 25), (2, 20, 25), (20, 0, 20)]:
+            peers = [Peer(HEADER + frames(1, end), piece) for end, piece in zip(ends, pieces)]
+            copies, since = ComparedStreams(2, 60), 1
+            copies.streams += [await opened(peer) for peer in peers]
+            while since <= 20:
+                chunk = await copies.take(TxId(since), max_txns)
+                assert 0 < chunk.count <= max_txns
+                assert chunk.data == frames(since, chunk.last_txid)
+                since += chunk.count
+                assert copies.next_txid == since
+            assert (since, [peer.closed for peer in peers]) == (21, [True] * 3)
+
+    asyncio.run(story())

@@ -7,6 +7,7 @@ import re
 from array import array
 from collections.abc import Mapping
 from dataclasses import replace
+from itertools import product
 
 import pytest
 from hypothesis import given
@@ -258,7 +259,7 @@ def test_the_findings_agree_with_sets_of_txids() -> None:
 
 
 @pytest.mark.parametrize("common", range(6))
-@pytest.mark.parametrize("first", [2, 301])
+@pytest.mark.parametrize("first", [1, 2, 3, 301])
 def test_copies_diverge_at_their_first_difference(first: int, common: int) -> None:
     own, other = report(first, first + 5), report(first, first + 5)
     other.checksums[common] += 1
@@ -281,3 +282,60 @@ def test_unreadable_journals_may_complete_a_majority(
     others = [replace(journal(str(n)), error="down" if n < unreadable else None) for n in range(4)]
     found = texts(verify([journal("a", report(1, 5, finalized=False)), *others]))
     assert any("may have acknowledged" in text for text in found) == may_be_acknowledged
+
+
+def test_the_numbers_of_one_journal_are_compared_exactly() -> None:
+    for more in (-1, 0, 1):
+        accepted = {TxId(295): AcceptedRecovery(TxId(300 + more), True, Epoch(1))}
+        for content, text, is_found in [
+            (replace(journal("a", promised=300 + more), writer_epoch=300), "fenced", more < 0),
+            (journal("a", report(295, 300), report(300 + more, 305)), "begins within", more <= 0),
+            (
+                journal("a", report(295, 300, finalized=False), accepted=accepted),
+                "holds it up to 300",
+                more != 0,
+            ),
+            (journal("a", report(295, 300), accepted=accepted), "accepted", False),
+            (journal("a", accepted=accepted), "holds none of it", True),
+            (journal("a", committed=more), "a majority holds none", more > 0),
+            (journal("a", report(1, 1), committed=1 + more), "only up to 1", more > 0),
+            (replace(journal("a", promised=0), writer_epoch=None), "fenced", False),
+        ]:
+            assert (text in str(texts(verify([content])))) == is_found, (text, more)
+
+
+def test_adjacent_segments_form_one_span_if_they_are_alike() -> None:
+    for end, gap, one, other in product((300, 301), (0, 1), (True, False), (True, False)):
+        ranges = [(280, 281), (283, 284), (295, end), (end + gap + 1, 310)]
+        segments = [
+            report(*ends, finalized=final) for ends, final in zip(ranges, (True, True, one, other))
+        ]
+        found = [(s.first_txid, s.last_txid) for s in verify([journal("a", *segments)]).spans]
+        assert found == (ranges if gap or one != other else [*ranges[:2], (295, 310)])
+
+
+def test_a_difference_is_found_in_any_piece_of_a_segment() -> None:
+    for end, differing in product(range(3, 10), repeat=2):
+        odd = report(3, 9)
+        odd.checksums[differing - 3] -= 1
+        short = report(3, end, finalized=False)
+        spans = verify([journal("a", report(3, 9)), journal("b", odd), journal("c", short)]).spans
+        found = [(s.first_txid, s.last_txid, s.finalized) for s in spans if s.others]
+        assert found == [(differing, end if differing <= end else 9, True)]
+        assert all(s.first_txid <= s.last_txid for s in spans)
+
+
+def test_damaged_copies_may_complete_a_majority_of_any_size() -> None:
+    whole = report(1, 5, finalized=False)
+    damaged = replace(report(1, 0, finalized=False), damage="at offset 8")
+    for holders, hurt in product(range(1, 4), range(4)):
+        copies = [[whole]] * holders + [[damaged]] * hurt + [[]] * 7
+        found = str(texts(verify([journal(name, *own) for name, own in zip("abcdefg", copies)])))
+        assert found.count("edits_1 is damaged at offset 8") == hurt
+        assert ("may have acknowledged" in found) == (holders + hurt >= 4)
+
+
+def test_a_hole_in_the_majority_is_a_problem_however_short_its_neighbours_are() -> None:
+    ends = [report(txid, txid, finalized=False) for txid in (1, 3, 5)]
+    verdict = verify([journal("a", report(1, 5, finalized=False)), journal("b", *ends)])
+    assert [one.text[:12] for one in verdict.problems] == ["txids 2 to 2", "txids 4 to 4"]

@@ -232,3 +232,81 @@ async def test_a_takeover_follows_a_change_that_overtakes_it(quorum: Quorum) -> 
     await operator.run("replace", "14")
     assert (await successor).committed_txid == operator.writer.committed_txid
     assert quorum.finalized("4") == frames(1, operator.writer.committed_txid)
+
+
+@pytest.mark.parametrize(
+    ("configured_ms", "limit_ms"), [(3000, 3000), (60_000, 10_000), (150_001, 12_500)]
+)
+@simulated
+async def test_the_wait_for_a_new_journalnode_follows_the_configured_time_out(
+    quorum: Quorum, configured_ms: int, limit_ms: int
+) -> None:
+    await quorum.start("4")
+    operator = Operator(await quorum.writer(3, journal_state_ms=configured_ms), 1)
+    quorum.disturb("4", "survey_journal", SILENT)
+    with pytest.raises(IOFault, match=f" {limit_ms} ms"):
+        await operator.run("replace", "14")
+
+
+@pytest.mark.parametrize(("last", "copy_s", "rolls"), [(301, 0.05, 3), (302, 0.15, 7)])
+@simulated
+async def test_writes_wait_longer_for_the_last_copy_only_after_several_rolls(
+    quorum: Quorum, last: int, copy_s: float, rolls: int
+) -> None:
+    await quorum.start("4")
+    operator = Operator(await quorum.writer(last), 1)
+    quorum.disturb("4", "fetch_segment", copy_s)
+    await operator.run("replace", "14")
+    assert operator.writer.committed_txid == last + 2 * rolls
+
+
+@simulated
+async def test_an_undo_during_the_last_copy_prevents_the_switch(quorum: Quorum) -> None:
+    operator = await begin(quorum)
+    quorum.disturb("4", "fetch_segment", 0.07)
+    change = asyncio.ensure_future(operator.run("replace", "14"))
+    await until(lambda: quorum.receivers("fetch_segment") == "44444")
+    await operator.run("undo")
+    with pytest.raises(IOFault, match="has stopped the change"):
+        await change
+    await check_members(quorum, operator.writer, "123")
+
+
+@simulated
+async def test_a_resumed_change_stores_no_record_until_it_switches(quorum: Quorum) -> None:
+    operator = await begin(quorum)
+    quorum.disturb("4", "join_journal")
+    for command, stored, is_advised in [
+        ("add", "123", True),
+        ("resume", "", True),
+        ("remove", "", False),
+    ]:
+        quorum.calls.clear()
+        with pytest.raises(IOFault) as caught:
+            await operator.run(command, "4")
+        assert quorum.receivers("store_membership") == stored
+        assert ("; the change is unfinished" in str(caught.value)) == is_advised
+
+
+@simulated
+async def test_a_writer_stores_no_record_of_other_members(quorum: Quorum) -> None:
+    writer = await quorum.writer()
+    for digits in ("12", "124"):
+        with pytest.raises(IOFault, match="have changed meanwhile"):
+            await writer.store_members(Membership(nodes(digits), version=1, epoch=1))
+
+
+@simulated
+async def test_a_member_that_has_missed_the_record_gets_it_with_the_next_segment(
+    quorum: Quorum,
+) -> None:
+    writer = await quorum.writer(3)
+    record = Membership(nodes("123"), version=1, epoch=writer.epoch)
+    quorum.disturb("3", "store_membership")
+    await writer.store_members(record)
+    await pause()
+    quorum.faults.clear()
+    await roll(writer, 1)
+    await pause()
+    assert quorum.receivers("store_membership") == "1233"
+    assert quorum.hosted("3").acceptor.state.membership == record

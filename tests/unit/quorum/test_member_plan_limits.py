@@ -68,3 +68,23 @@ def test_a_journal_may_grow_to_nine_members() -> None:
         assert target_of(Membership(nodes(old)), "add", nodes(new)) == nodes(old + new)
     with pytest.raises(IOFault, match="would have 10"):
         target_of(Membership(nodes("123")), "add", nodes("4567890"))
+
+
+@pytest.mark.parametrize(
+    ("command", "named"), [("add", ""), ("add", "66"), ("replace", "1"), ("replace", "162")]
+)
+def test_a_command_names_each_journalnode_once_and_replaces_in_pairs(
+    command: str, named: str
+) -> None:
+    record = Membership(nodes("1234"))
+    assert target_of(record, "remove", nodes("4")) == nodes("123")
+    with pytest.raises(IOFault, match="name each JournalNode once"):
+        target_of(record, command, nodes(named))
+
+
+def test_a_diverged_member_is_named_only_if_a_majority_contradicts_it() -> None:
+    record, diverged = Membership(nodes("12345"), nodes("345")), survey("5", journal_era=0)
+    check_fit(record, survey("12") | diverged, INFO.storage)
+    for sound in ("123", "1234"):
+        with pytest.raises(IOFault, match="another history"):
+            check_fit(record, survey(sound) | diverged, INFO.storage)

@@ -14,6 +14,7 @@ from hdfsd.base.errors import IOFault, LinkError, QuorumLost
 from hdfsd.base.ids import NodeId, TxId
 from hdfsd.editlog.files import finalized_name
 from hdfsd.ports.journal_content import EditsGone
+from hdfsd.quorum.manifests import read_all_manifests
 from hdfsd.quorum.whole_segments import fetch_copies, finalized_segments
 from hdfsd.sim.journals import CURRENT_DIR
 from tests.support.edit_frames import deletions, frames
@@ -167,3 +168,60 @@ async def test_a_chunk_says_whether_more_may_follow(quorum: Quorum) -> None:
         False,
         True,
     ]
+
+
+@simulated
+async def test_a_reader_asks_for_as_many_edits_as_fit_into_a_reply(quorum: Quorum) -> None:
+    await quorum.writer(40)
+    for reply_bytes, count in [(5, 1), (len(frames(1, 7)) + 3, 7)]:
+        reader = quorum.journal(sizes=replace(SETTINGS.sizes, tailed_reply_bytes=reply_bytes))
+        assert (await reader.edits(TxId(1))).count == min(reply_bytes, 40)
+        assert (await reader.edits(TxId(6))).count == count
+
+
+@simulated
+async def test_an_open_segment_is_fetched_once_in_full_chunks(quorum: Quorum) -> None:
+    await quorum.writer(900)
+    await quorum.start("123")
+    reader, http = quorum.journal(), quorum.client.http_client
+    with patch.object(http, "request", wraps=http.request) as request:
+        for since, fetches in [(1, 3), (301, 3), (302, 6), (1, 9), (601, 12)]:
+            assert (await reader.edits(TxId(since), 300)).data == frames(since, since + 299)
+            assert request.call_count == fetches
+
+
+@pytest.mark.parametrize(("share", "expected_ms"), [(0.15, [2000]), (0.2, [2000, 4000, 7000])])
+@simulated
+async def test_only_a_slow_failure_is_repeated_and_only_up_to_the_time_out(
+    quorum: Quorum, share: float, expected_ms: list[int]
+) -> None:
+    async def fail(method: str, url: str, *, connect_ms: int, read_ms: int) -> None:
+        limits_ms.append((connect_ms, read_ms))
+        await pause(share * read_ms / 1000)
+        raise LinkError("no answer")
+
+    limits_ms: list[tuple[int, int]] = []
+    await quorum.writer(5, 6)
+    quorum.disturb("123", "get_journaled_edits")
+    await pause(7.3)
+    quorum.client.http_client.request = fail
+    with pytest.raises(QuorumLost):
+        await quorum.journal(http_connect_ms=3000, http_read_ms=7000).edits(TxId(1))
+    assert limits_ms[::3] == [(min(millis, 3000), millis) for millis in expected_ms]
+
+
+@simulated
+async def test_only_the_recent_segments_need_a_new_manifest(quorum: Quorum) -> None:
+    await quorum.writer(*range(300, 306))
+    quorum.disturb("123", "get_journaled_edits")
+    reader = quorum.journal(sizes=replace(SETTINGS.sizes, recent_segments=3))
+    assert await read_all(reader, 300) == frames(300, 305)
+    asked = {one.sinceTxId for _, method, one in quorum.calls if method == "get_edit_log_manifest"}
+    assert asked == {300, 303, 304, 305, 306}
+
+
+@simulated
+async def test_a_journal_of_one_transaction_is_not_empty(quorum: Quorum) -> None:
+    writer = await quorum.writer(1)
+    manifests, _ = await read_all_manifests(writer.channels)
+    assert (await writer.newest_txid(), list(map(len, manifests.values()))) == (1, [1, 1, 1])

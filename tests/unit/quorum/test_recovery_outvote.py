@@ -18,3 +18,11 @@ def test_every_mix_of_right_and_wrong_claims() -> None:
         ]
         highest = max(answer.committed_txid for answer in outvote(answers, needed=3))
         assert highest == (5 if right >= 3 else max(claims))
+
+
+def test_short_copies_do_not_refute_a_claim_that_the_best_copy_reaches() -> None:
+    answers = [
+        PrepareAnswer(NodeId(name), SegmentCopy(TxId(1), last, False), Epoch(0), Epoch(1), last)
+        for name, last in zip("abc", map(TxId, (5, 5, 9)))
+    ]
+    assert outvote(answers, needed=2) == answers

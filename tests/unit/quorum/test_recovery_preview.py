@@ -254,3 +254,55 @@ def test_a_recovery_needs_a_majority_of_sound_journals(change: dict[str, Any]) -
     for count in range(4):
         forecast = preview([replace(one, **change) for one in sound[:count]] + sound[count:])
         assert (forecast.possible, forecast.end_txid) == ((True, 5) if count < 2 else (False, None))
+
+
+@pytest.mark.parametrize("names", ["abc", "cba"])
+@pytest.mark.parametrize("last", [300, 301])
+def test_each_copy_gets_the_step_that_makes_it_the_chosen_one(names: str, last: int) -> None:
+    best = journal(names[0], report(295, last), writer=500)
+    for more, options, step_text in [
+        (0, {"writer": 500}, "finalize its own"),
+        (0, {"writer": 499}, "replace"),
+        (0, {"accepted": (295, last, 500)}, "finalize its own"),
+        (-1, {}, "complete"),
+        (1, {}, "drop"),
+    ]:
+        forecast = preview([best, journal(names[1], report(295, last + more), **options)])
+        assert forecast.steps[NodeId(names[1])].startswith(step_text)
+        assert (
+            f"The segment would end at txid {last}; txid {last + 1} is next." in forecast.sentences
+        )
+    done = preview([journal(name, report(295, last, finalized=True)) for name in names])
+    assert set(done.steps.values()) == {"do nothing: it has finalized the segment"}
+    assert done.sentences[-1].startswith("Every majority")
+
+
+def test_other_majorities_are_tried_if_there_are_some_but_not_too_many() -> None:
+    for count in range(1, 11):
+        forecast = preview([journal(str(n), report(1, 5)) for n in range(count)])
+        assert forecast.sentences[-1].startswith("Every majority") == (3 <= count <= 9)
+
+
+@pytest.mark.parametrize(
+    ("last", "committed", "outcome"),
+    [
+        (None, None, "it would drop the segment"),
+        (9, None, "it would end it at txid 9"),
+        (5, 6, "the NameNode would stop"),
+    ],
+)
+def test_a_majority_without_the_best_copy_is_explained(
+    last: int | None, committed: int | None, outcome: str
+) -> None:
+    others = [journal(name, report(1, last), committed=committed) for name in "bc"]
+    forecast = preview([journal("a", report(1, 7), writer=2), *others])
+    assert forecast.sentences[-1].startswith(f"If only b and c answered in time, {outcome}")
+
+
+def test_a_journal_that_reports_no_numbers_counts_as_new() -> None:
+    bare = JournalContent(NodeId("a"), formatted=True, segments=[report(1, 5)])
+    answer = prepare_answer(replace(bare, committed_txid=INVALID_TXID), TxId(1))
+    assert (answer.writer_epoch, answer.accepted_epoch, answer.committed_txid) == (0, 0, 0)
+    forecast = preview([bare, replace(bare, journal=NodeId("b"))])
+    assert forecast.epoch == 1
+    assert forecast.steps[NodeId("b")].startswith("finalize its own")

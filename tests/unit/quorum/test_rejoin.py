@@ -45,3 +45,11 @@ def test_after_a_quiet_time_it_does_not_wait() -> None:
     assert backoff.wait_ms(J1, later_ms) == 0
     backoff.record_roll(J1, later_ms)
     assert backoff.wait_ms(J1, later_ms) == 1_000
+
+
+def test_a_return_counts_as_soon_for_twice_the_last_pause() -> None:
+    for after_ms, wait_ms in [(1_999, 2_000), (2_000, 1_000), (2_001, 1_000)]:
+        backoff, now_ms = RejoinBackoff(), 1_023 + after_ms
+        backoff.record_roll(J1, 1_023)
+        backoff.record_roll(J1, now_ms)
+        assert backoff.wait_ms(J1, now_ms + 7) == wait_ms - 7

@@ -77,3 +77,7 @@ def test_each_segment_of_another_history_is_noticed_beside_the_right_one(txid: i
         assert set(strays(txid, {"a": restored, "b": copied, "c": copied}, {})) == set(
             "bc" * is_foreign
         )
+
+
+def test_more_than_a_majority_of_continued_journals_need_no_silent_one() -> None:
+    assert strays(10, dict.fromkeys("abcd", CONTINUED), {"e": "refused"}) == {}

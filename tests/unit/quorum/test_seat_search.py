@@ -13,12 +13,14 @@ from hdfsd.quorum.seat_search import SeatSearch
 from hdfsd.sim.journals import CURRENT_DIR, INFO
 from tests.support.edit_frames import frames
 from tests.support.fakes.simulated_quorum import (
+    SILENT,
     Quorum,
     nodes,
     pause,
     read_all,
     roll,
     simulated,
+    takes,
     write,
 )
 
@@ -108,3 +110,40 @@ async def test_only_a_member_copies_from_the_peers_behind_the_name(quorum: Quoru
     await pause(15)
     assert quorum.finalized("3") == frames(1, 5)
     assert quorum.platter("4").find(CURRENT_DIR) is None
+
+
+@simulated
+async def test_the_name_is_looked_up_every_second_while_one_is_missing(quorum: Quorum) -> None:
+    publish(quorum, "123")
+    writer = await quorum.writer()
+    look_up = quorum.world.fabric.shared_names["jns"] = Mock(return_value=["jn1", "jn2", "jn3"])
+    quorum.kill("3")
+    await pause(7.3)
+    for step in range(12):
+        await writer.confirm()
+        await pause(0.4)
+        assert look_up.call_count == step // 3 + 1
+
+
+@simulated
+async def test_a_writer_gives_up_early_if_its_successor_can_use_a_moved_journalnode(
+    quorum: Quorum,
+) -> None:
+    publish(quorum, "123")
+    writer = await quorum.writer()
+    quorum.kill("3")
+    quorum.platter("4").root = quorum.platter("3").root
+    await quorum.start("4")
+    publish(quorum, "124")
+    quorum.disturb("2", "heartbeat", SILENT)
+    await pause(7.3)
+    with takes(2.5, 0.51), pytest.raises(QuorumLost):
+        await writer.confirm()
+
+
+@simulated
+async def test_vacant_seats_are_numbered_after_the_others(quorum: Quorum) -> None:
+    await quorum.resize("12345")
+    publish(quorum, "1")
+    search = SeatSearch(quorum.address, quorum.client.network, quorum.client.dice, "hdfs")
+    assert [node.host[-1] for node in await search.nodes()] == list("12345")

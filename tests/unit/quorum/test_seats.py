@@ -59,6 +59,7 @@ def test_the_first_use_of_a_name_needs_all_and_at_least_three() -> None:
 def test_hadoops_journalnodes_are_three_unless_the_site_file_says_more() -> None:
     found = seating(NAME, [hadoops(1), hadoops(2)])
     assert (len(found.nodes), found.doubt) == (3, "")
+    assert not seating(NAME, [hadoops(1), ours(2)]).doubt
     five = [hadoops(number) for number in range(5)]
     assert "set hdfsd.journal.size" in seating(NAME, five).doubt
     assert not seating(replace(NAME, size=5), five).doubt

@@ -9,12 +9,21 @@ import pytest
 from hdfsd.base.errors import InvariantBroken, IOFault, QuorumLost
 from hdfsd.base.ids import Epoch, TxId
 from hdfsd.editlog.files import inprogress_name
+from hdfsd.journal import layout
 from hdfsd.journal.effects import NoteCommitted, PersistPromise
 from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
 from hdfsd.quorum.restore_point import RESTORED_EPOCH
 from hdfsd.sim.journals import CURRENT_DIR
 from tests.support.edit_frames import frames
-from tests.support.fakes.simulated_quorum import SILENT, Quorum, pause, roll, simulated, write
+from tests.support.fakes.simulated_quorum import (
+    SILENT,
+    Quorum,
+    pause,
+    roll,
+    simulated,
+    takes,
+    write,
+)
 
 STEPS = [
     "get_journal_state",
@@ -270,3 +279,131 @@ async def test_a_copy_that_could_not_be_fetched_counts_again_if_it_is_needed(
     quorum.disturb("1", "new_epoch", lambda: bad_sectors.symmetric_difference_update({0}))
     new = quorum.journal()
     assert (await new.recover(), new.epoch) == (9, 3)
+
+
+@pytest.mark.parametrize("last", [5, 6])
+@simulated
+async def test_the_start_of_a_segment_proves_the_end_of_a_purged_one(
+    quorum: Quorum, last: int
+) -> None:
+    old = await quorum.writer(last)
+    await old.purge(TxId(await roll(old, 1)))
+    quorum.disturb("23", "journal")
+    with pytest.raises(QuorumLost):
+        await write(old, last + 1)
+    quorum.disturb("3", "new_epoch")
+    quorum.disturb("1", "prepare_recovery")
+    assert await quorum.journal().recover() == last
+
+
+@pytest.mark.parametrize(("members", "attempts"), [("123", 2), ("1234", 2), ("12345", 3)])
+@simulated
+async def test_other_sources_are_tried_while_they_are_a_majority(
+    quorum: Quorum, members: str, attempts: int
+) -> None:
+    def fail_to_fetch() -> None:
+        raise IOFault(quorum.calls[-1][2].fromURL)
+
+    await quorum.resize(members)
+    await quorum.writer(5)
+    quorum.disturb(members, "accept_recovery", fail_to_fetch)
+    with pytest.raises(QuorumLost, match="acceptRecovery"):
+        await quorum.journal().recover()
+    assert (
+        len({one.fromURL for _, method, one in quorum.calls if method == "accept_recovery"})
+        == attempts
+    )
+
+
+@pytest.mark.parametrize("unfinished", ["", "45"])
+@simulated
+async def test_a_segment_that_a_majority_has_finalized_is_sent_only_to_the_rest(
+    quorum: Quorum, unfinished: str
+) -> None:
+    await quorum.resize("12345")
+    quorum.disturb(unfinished, "finalize_log_segment")
+    await roll(await quorum.writer(5), 1)
+    await pause()
+    quorum.faults.clear()
+    quorum.disturb("45", "prepare_recovery")
+    await quorum.writer()
+    assert quorum.receivers("accept_recovery") == "45"
+    assert quorum.finalized("5") == frames(1, 5)
+
+
+@simulated
+async def test_a_moved_journal_has_promised_the_last_epoch_that_java_can_read(
+    quorum: Quorum,
+) -> None:
+    writer = await quorum.writer()
+    assert not await writer.is_moved()
+    quorum.disturb("3", "new_epoch")
+    await writer.mark_moved("elsewhere")
+    stored = quorum.platter("1").durable(f"{CURRENT_DIR}/{layout.LAST_PROMISED_EPOCH}")
+    assert stored == b"9223372036854775807\n"
+    quorum.kill("1")
+    assert await quorum.journal().is_moved()
+
+
+@simulated
+async def test_a_restore_by_an_earlier_release_is_recognized(quorum: Quorum) -> None:
+    await promise(quorum, "12", 1_099_511_627_776)
+    quorum.kill("3")
+    with pytest.raises(QuorumLost, match="after a restore needs every JournalNode"):
+        await quorum.journal().recover()
+
+
+@simulated
+async def test_rewritten_journals_get_distinct_epochs_that_metrics_show_exactly(
+    quorum: Quorum,
+) -> None:
+    journal, epochs = quorum.journal(), set()
+    for _ in range(12):
+        await journal.format(journal.channels.namespace, force=True)
+        await journal.begin_era()
+        epochs.add(quorum.hosted("1").acceptor.state.promised)
+    assert len(epochs) == 12
+    assert all(float(epoch) == epoch for epoch in epochs)
+
+
+@pytest.mark.parametrize(("unserved", "refusing", "epoch"), [("3", "", 3), ("", "3", 2)])
+@simulated
+async def test_a_source_that_answers_is_given_up_only_if_a_download_has_failed(
+    quorum: Quorum, unserved: str, refusing: str, epoch: int
+) -> None:
+    def fail_to_fetch() -> None:
+        if "jn1" in (url := quorum.calls[-1][2].fromURL):
+            raise IOFault(url)
+
+    await quorum.writer(5)
+    quorum.disturb("2", "accept_recovery", 1.9)
+    quorum.disturb(unserved, "accept_recovery", fail_to_fetch)
+    quorum.disturb(refusing, "accept_recovery")
+    quorum.disturb("3", "prepare_recovery")
+    quorum.world.loop.call_later(0.5, quorum.disturb, "3", "prepare_recovery", 0)
+    new = quorum.journal()
+    assert (await new.recover(), new.epoch) == (5, epoch)
+
+
+@simulated
+async def test_a_writer_reconnects_at_once_with_a_journal_that_has_missed_its_epoch(
+    quorum: Quorum,
+) -> None:
+    quorum.kill("3")
+    old = await quorum.writer()
+    await quorum.start("3")
+    quorum.power_off("1")
+    with takes(0):
+        assert await quorum.journal().recover(successor_of=old.epoch, timeout_ms=5000) == 0
+
+
+@simulated
+async def test_a_takeover_uses_no_further_epoch_once_its_wait_has_reached_the_time_out(
+    quorum: Quorum,
+) -> None:
+    quorum.disturb("2", "new_epoch", SILENT)
+    quorum.disturb("3", "new_epoch", IOFault("Proposed epoch 1 <= last promise 1"))
+    for timeout_ms, text, epoch in [(1000, "in 1000 ms", 1), (2500, "in 2500 ms", 4)]:
+        with pytest.raises(QuorumLost, match=text):
+            await quorum.journal(new_epoch_ms=timeout_ms).recover()
+        assert quorum.hosted("1").acceptor.state.promised == epoch

@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from hdfsd.base.ids import NodeId, TxId
@@ -24,6 +24,7 @@ def test_two_majorities_always_meet() -> None:
 
 
 @settings(derandomize=True, deadline=None, max_examples=200)
+@example([1, 2, 3, 4])
 @given(st.lists(st.integers(0, 6).map(TxId), min_size=1, max_size=7))
 def test_committed_is_what_a_majority_has(acked: list[TxId]) -> None:
     dumb = max(t for t in range(7) if sum(a >= t for a in acked) > len(acked) / 2)

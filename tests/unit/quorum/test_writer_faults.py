@@ -24,6 +24,7 @@ from tests.support.fakes.simulated_quorum import (
     read_all,
     roll,
     simulated,
+    takes,
     write,
 )
 
@@ -233,9 +234,77 @@ async def test_health_and_usability_name_each_problem(quorum: Quorum) -> None:
     assert await writer.has_data()
 
 
+@pytest.mark.parametrize("less", [0, 1])
 @simulated
-async def test_waiting_batches_are_joined_up_to_a_limit(quorum: Quorum) -> None:
-    sizes = replace(SETTINGS.sizes, joined_batch_bytes=len(frames(1, 3)) - 1)
+async def test_waiting_batches_are_joined_up_to_a_limit(quorum: Quorum, less: int) -> None:
+    sizes = replace(SETTINGS.sizes, joined_batch_bytes=len(frames(1, 3)) - less)
     writer = await quorum.writer(sizes=sizes)
     await asyncio.gather(*(writer.write(TxId(t), 1, frames(t, t)) for t in range(1, 12)))
     assert max(one.numTxns for _, method, one in quorum.calls if method == "journal") == 3
+
+
+@pytest.mark.parametrize(("members", "spare"), [("1", 0), ("1234", 1), ("12345", 2)])
+@simulated
+async def test_a_write_fails_at_once_when_no_majority_is_left(
+    quorum: Quorum, members: str, spare: int
+) -> None:
+    await quorum.resize(members)
+    writer = await quorum.writer(300)
+    for digit in members[:spare]:
+        quorum.disturb(digit, "journal")
+        await write(writer, writer.committed_txid + 1)
+    quorum.disturb(members[spare], "journal")
+    with takes(0), pytest.raises(QuorumLost):
+        await write(writer, 310)
+
+
+@pytest.mark.parametrize(
+    ("returned", "silent", "is_left"),
+    [("1", "5", False), ("1", "45", True), ("1", "345", False), ("1", "2345", False)],
+)
+@simulated
+async def test_silent_journals_are_left_only_if_a_returned_one_completes_a_majority(
+    quorum: Quorum, returned: str, silent: str, is_left: bool
+) -> None:
+    await quorum.resize("12345")
+    writer = await quorum.writer()
+    quorum.power_off(silent)
+    await quorum.start(returned)
+    await writer.journal_returned()
+    assert [row.in_sync for row in writer.health()[-len(silent) :]] == [not is_left] * len(silent)
+
+
+@pytest.mark.parametrize("size", [6, 7, 8])
+@simulated
+async def test_a_journal_may_lag_by_the_size_of_its_queue(quorum: Quorum, size: int) -> None:
+    writer = await quorum.writer(queue_bytes_max=len(frames(1, size)))
+    quorum.disturb("3", "journal", SILENT)
+    for last in (1, 2, 5, 7):
+        await write(writer, last)
+    row = writer.health()[2]
+    assert (row.in_sync, row.queued_bytes) == (size >= 7, len(frames(1, 7 if size >= 7 else 2)))
+    assert row.lag_txns == 7
+
+
+@simulated
+async def test_a_stalled_write_names_the_silent_and_the_returned_journals(quorum: Quorum) -> None:
+    await quorum.resize("12345")
+    writer = await quorum.writer(300)
+    writer.patience_ms = 700
+    quorum.disturb("3", "journal", SILENT)
+    quorum.disturb("45", "journal")
+    with takes(1.5, 0.8), pytest.raises(QuorumLost, match="301-301") as caught:
+        await asyncio.gather(*(writer.write(TxId(t), 1, frames(t, t)) for t in (301, 302)))
+    assert list(caught.value.reasons.values()) == ["no answer", "it is back", "it is back"]
+
+
+@simulated
+async def test_a_failed_purge_is_only_logged(
+    quorum: Quorum, caplog: pytest.LogCaptureFixture
+) -> None:
+    writer = await quorum.writer(3, 5)
+    quorum.disturb("3", "purge_logs")
+    await writer.purge(TxId(4))
+    await pause()
+    failed = [text.partition(" failed")[0] for text in caplog.messages if "the purge" in text]
+    assert failed == ["the purge below txid 4 on jn3:8485"]

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import replace
 
 import pytest
 
 from hdfsd.base.ids import TxId
 from hdfsd.quorum.writer_silence import ask_last_txid, ask_silence
-from hdfsd.sim.journals import INFO
-from tests.support.fakes.simulated_quorum import Quorum, nodes, pause, simulated, write
+from tests.support.fakes.simulated_quorum import Quorum, pause, simulated, write
 
 
 @pytest.mark.parametrize(
@@ -21,6 +19,7 @@ from tests.support.fakes.simulated_quorum import Quorum, nodes, pause, simulated
         ("123", "3", 20),
         ("123", "12", None),
         ("12345", "", 30),
+        ("123456", "", 30),
         ("12345", "12", 10),
     ],
 )
@@ -28,9 +27,7 @@ from tests.support.fakes.simulated_quorum import Quorum, nodes, pause, simulated
 async def test_a_majority_must_confirm_the_silence(
     quorum: Quorum, members: str, away: str, silent_s: int | None
 ) -> None:
-    quorum.address = replace(quorum.address, nodes=nodes(members))
-    await quorum.start(members)
-    await quorum.journal().format(INFO, force=True)
+    await quorum.resize(members)
     for digit in members:
         await quorum.start(digit)
         await pause(10)
@@ -83,6 +80,6 @@ async def test_the_last_txid_is_the_highest_of_a_majority(quorum: Quorum) -> Non
     writer = await quorum.writer(5)
     quorum.disturb("3", "journal")
     await write(writer, 7)
-    for away, last in [("1", 7), ("2", None)]:
+    for away, last in [("1", 7), ("2", None), ("3", None)]:
         quorum.kill(away)
         assert await ask_last_txid(quorum.journal().channels, 1000) == last

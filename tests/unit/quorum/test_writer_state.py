@@ -73,7 +73,7 @@ def test_batches_are_released_in_order_when_a_majority_has_them() -> None:
 
 def test_a_gap_between_batches_is_refused() -> None:
     state = in_segment()
-    for first, count in ((12, 1), (10, 1), (11, 0)):
+    for first, count in ((12, 1), (10, 1), (11, 0), (11, -1)):
         with pytest.raises(InvariantBroken, match="Q4"):
             state.batch(TxId(first), count, "a")
 
@@ -109,3 +109,21 @@ def test_epochs_and_segments() -> None:
     assert next_epoch([Epoch(2), Epoch(7), Epoch(0)]) == 8
     assert segment_to_recover([None, TxId(5), TxId(9), None]) == 9
     assert segment_to_recover([None, None]) is None
+
+
+@pytest.mark.parametrize("last", [300, 301])
+def test_a_writer_continues_after_the_recovered_end(last: int) -> None:
+    state: WriterState[str] = WriterState()
+    assert state.describe() == "new, epoch 0, segment 0, next 0, committed 0, 0 waiting"
+    state.begin_recovery()
+    state.recovered(Epoch(3), TxId(last))
+    assert f"next {last + 1}, committed {last}," in state.describe()
+    with pytest.raises(InvariantBroken, match="Q4"):
+        state.start(TxId(last - 1))
+    state.start(TxId(last + 1))
+    for more, waiter in enumerate("abc", 1):
+        state.batch(TxId(last + more), 1, waiter)
+    assert (state.oldest.waiter, state.newest.waiter) == ("a", "c")
+    state.commit(TxId(last + 3))
+    with pytest.raises(InvariantBroken, match="Q4"):
+        state.finalize(TxId(last + 1), TxId(last + 2))

@@ -73,13 +73,14 @@ def test_a_holder_that_hands_over_keeps_the_lock_until_its_writer_is_silent() ->
     for testimony in (UNREACHABLE, silent_for(999)):
         suspicion.handing_over(testimony)
         assert not suspicion.is_lost
-    suspicion.handing_over(silent_for(1000))
-    assert suspicion.is_lost
+    for millis in (1000, 1001):
+        suspicion.handing_over(silent_for(millis))
+        assert suspicion.is_lost
 
 
 def test_a_machine_is_erratic_for_a_while_after_two_gaps_in_its_answers() -> None:
     suspicion = watched()
-    for is_erratic in (False, True):
+    for is_erratic in (False, True, True):
         verdicts(suspicion, [silent_for(0)] * 3)
         assert suspicion.connections > 1
         suspicion.answered()
