@@ -17,7 +17,7 @@ JOURNAL_TESTS = """
     unit/quorum/test_* unit/journal/test_* scenarios/test_qjm unit/namenode/edits/test_same_history*
     unit/namenode/ha/test_predecessor unit/web/daemons/test_journalnode_pages
     unit/web/daemons/test_edits_transfer unit/cli/inspect/test_journal
-    unit/daemons/test_journalnode scenarios/test_same_history
+    unit/daemons/test_journalnode
 """
 AREAS = {
     "quorum": Area("quorum/* namenode/edits/same_history", JOURNAL_TESTS),
