@@ -20,6 +20,7 @@ from hdfsd.ports.disk import Disk
 from hdfsd.ports.http import HttpClient
 from hdfsd.standby.checkpoints import SETTLED, Checkpoints, Outcome, Receiver
 from hdfsd.standby.image_upload import ImageUploader, SavedImage
+from hdfsd.storage.lineage import Timeline
 
 log = logging.getLogger(__name__)
 
@@ -51,16 +52,23 @@ class Checkpointer:
         save: Callable[[], Awaitable[SavedImage]],
         on_sent: Callable[[], Awaitable[None]] | None = None,
         history: Callable[[], str] | None = None,
+        timeline: Callable[[TxId], Timeline | None] = lambda txid: None,
     ) -> None:
         """Sets up the schedule. `image_txid` returns the txid of the newest image, and
         `image_age_ms` is its present age. `save` writes an image of the current namespace.
         `on_sent` is called when a peer has taken an image or does not want it. `history` returns
-        the name of the namespace's history."""
+        the name of the namespace's history, and `timeline` the timeline of an image's txid."""
         self._on_sent = on_sent
         self._clock = clock
         self._disk = disk
         self._uploader = ImageUploader(
-            clock=clock, disk=disk, http=http, storage=storage, settings=settings, history=history
+            clock=clock,
+            disk=disk,
+            http=http,
+            storage=storage,
+            settings=settings,
+            history=history,
+            timeline=timeline,
         )
         self._applied_txid = applied_txid
         self._image_txid = image_txid

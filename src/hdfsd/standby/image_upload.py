@@ -24,6 +24,7 @@ from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import Disk
 from hdfsd.ports.http import HttpClient, HttpReply
 from hdfsd.standby.checkpoints import Outcome
+from hdfsd.storage.lineage import Timeline
 
 log = logging.getLogger(__name__)
 
@@ -40,6 +41,8 @@ therefore never share a version, as 83779d45 and 8b43bf26 do."""
 HISTORY_HEADER = "X-Hdfsd-History"
 """The header with the name of the sender's history (P24). Without it, the receiver may have to look
 for the name in the image."""
+TIMELINE_HEADER = "X-Hdfsd-Timeline"
+"""The header with the timeline of the image's last transaction, as `epoch:token:first txid`."""
 RESUME_STATUS = 308
 MESSAGE = re.compile(r"<th>MESSAGE:</th><td>(.*?)</td>", re.DOTALL)
 """The message in Jetty's error page."""
@@ -96,8 +99,10 @@ class ImageUploader:
         storage: Callable[[], StorageInfo],
         settings: CheckpointSettings,
         history: Callable[[], str] | None = None,
+        timeline: Callable[[TxId], Timeline | None] = lambda txid: None,
     ) -> None:
         self._history = history
+        self._timeline = timeline
         self._clock = clock
         self._disk = disk
         self._http = http
@@ -134,6 +139,7 @@ class ImageUploader:
         on_progress: Callable[[int], None] | None,
     ) -> Answer:
         size = self._disk.size(image.path)
+        timeline = self._timeline(image.txid)
         query = urlencode(
             {
                 "txid": image.txid,
@@ -153,6 +159,7 @@ class ImageUploader:
                 "Expect": "100-continue",
                 **({CHECKED_HEADER: __version__} if image.is_checked else {}),
                 **({HISTORY_HEADER: self._history()} if self._history else {}),
+                **({TIMELINE_HEADER: ":".join(map(str, timeline))} if timeline else {}),
                 **more,
             },
             body=self._chunks(image.path, offset, size, on_progress or _ignore),
@@ -180,6 +187,13 @@ class ImageUploader:
                 wait_ms = began_ms + ahead_ms - self._clock.now_ms()
                 if wait_ms > 0:
                     await asyncio.sleep(wait_ms / 1000)
+
+
+def parse_timeline(header: str) -> Timeline:
+    """Parses the value of TIMELINE_HEADER. Raises ValueError."""
+    if not re.fullmatch(r"\d+:\d+:\d+", header):
+        raise ValueError(f"invalid {TIMELINE_HEADER} {header[:80]!r} (expected epoch:token:txid)")
+    return Timeline(*map(int, header.split(":")))
 
 
 def _ignore(_done: int) -> None: ...

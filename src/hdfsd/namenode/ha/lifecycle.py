@@ -31,7 +31,7 @@ from hdfsd.namenode.background.monitors import Monitors
 from hdfsd.namenode.background.retry_cache_loader import RecentCalls
 from hdfsd.namenode.edits.backup_nodes import Subordinates
 from hdfsd.namenode.edits.committer import Committer, confirmation_ms
-from hdfsd.namenode.edits.known_lineage import KnownLineage
+from hdfsd.namenode.edits.known_lineage import KnownLineage, timeline_of_image
 from hdfsd.namenode.edits.lagging_edits import LaggingEdits
 from hdfsd.namenode.edits.local_edits import LocalEdits, may_sync_late
 from hdfsd.namenode.edits.restored_journal import require_same_restore
@@ -51,6 +51,7 @@ from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.tasks import Tasks
 from hdfsd.namenode.storage.hanging_directories import watch_for_hangs
 from hdfsd.namenode.storage.image_check import checker
+from hdfsd.namenode.storage.image_lineage import load_lineage
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.reached_txid import SeenTxid, require_reached
 from hdfsd.namenode.storage.way_back_marks import WayBackMarks
@@ -74,6 +75,7 @@ from hdfsd.standby.checkpointer import Checkpointer
 from hdfsd.standby.replay import Edits
 from hdfsd.standby.roller import Roller
 from hdfsd.standby.tailer import Tailer
+from hdfsd.storage.lineage import Lineage
 from hdfsd.storage.name_version import written_layout
 from hdfsd.wire.messages import Message
 from hdfsd.wire.methods import Category
@@ -149,7 +151,8 @@ class Lifecycle:
         self._state = state
         self._storage = storage
         self._seen_txid = SeenTxid(disk, storage)
-        self._lineage = KnownLineage(disk, storage)
+        self._lineage = KnownLineage()
+        storage.lineage = self._present_lineage
         self._marks = WayBackMarks(disk, storage)
         self._local = local
         self._lagging: LaggingEdits | None = None
@@ -268,7 +271,8 @@ class Lifecycle:
             self._on_caught_up()
             await self._transition(HAState.ACTIVE)
             return
-        await self._lineage.load(self._state.applied_txid)
+        image_txid = self._state.applied_txid
+        self._lineage.own = await load_lineage(self._disk, self._storage.image_dirs, image_txid)
         if self._retries is not None:
             self._tasks.start("held retries", self._retries.run())
         await self._transition(HAState.STANDBY)
@@ -310,8 +314,10 @@ class Lifecycle:
         """Records in the name directories how far the shared journal reaches (P19)."""
         if self._reader is not None:
             await self._seen_txid.advance(self.durable_txid)
-            self._note_written()
-            await self._lineage.save()
+
+    def _present_lineage(self) -> Lineage:
+        self._note_written()
+        return self._lineage.own
 
     def _note_written(self) -> None:
         if self._committer is not None and isinstance(self._writer, ReconnectingWriter):
@@ -822,6 +828,7 @@ class Lifecycle:
             peers=[peer.http for peer in self._settings.peers],
             storage=lambda: self._state.info.storage,
             history=lambda: str(history_of(self._state.namespace)),
+            timeline=lambda txid: timeline_of_image(self._lineage.own, txid),
             settings=self._settings.checkpoint,
             applied_txid=lambda: self._state.applied_txid,
             image_txid=lambda: self._storage.newest_image_txid() or TxId(0),

@@ -21,9 +21,11 @@ from hdfsd.namenode.storage.directory_differences import (
     image_differences,
 )
 from hdfsd.namenode.storage.file_copies import read_pieces, with_digest, write_pieces
+from hdfsd.namenode.storage.image_lineage import store_lineage
 from hdfsd.namenode.storage.mixed_histories import copy_starts, require_same_edits
 from hdfsd.namenode.storage.name_directories import NameStorage, make_directory
 from hdfsd.ports.disk import Disk
+from hdfsd.storage.lineage_file import read_lineage
 from hdfsd.storage.name_version import VERSION, in_current_layout, read_version, write_version
 from hdfsd.storage.upgrade_states import CURRENT, SEEN_TXID
 
@@ -173,16 +175,17 @@ class FailedDirectories:
         return bool(differences.missing or differences.surplus)
 
     async def _copy_image(self, source: str, target: str) -> None:
-        """Copies an image. The digest is written first, so that an image with its final name always
-        has one."""
+        """Copies an image. Its digest and its lineage are written before it gets its final name."""
         expected = self._storage.stored_md5(source)
         name = target.rpartition("/")[2]
         image = files.parse_image(name)
         assert image is not None
-        current = target.removesuffix(name)
+        current = target.rpartition("/")[0]
         line = files.md5_line(expected, name).encode()
         await self._disk.write_atomic(files.md5_name(target), line)
-        unfinished = f"{current}{files.checkpoint_name(image.txid)}"
+        lineage = read_lineage(self._disk, source.rpartition("/")[0])
+        await store_lineage(self._disk, current, lineage)
+        unfinished = f"{current}/{files.checkpoint_name(image.txid)}"
         await self._copy(source, target, unfinished, expected)
 
     async def _copy(

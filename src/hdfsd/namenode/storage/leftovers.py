@@ -15,7 +15,9 @@ from hdfsd.storage.upgrade_states import CURRENT
 
 log = logging.getLogger(__name__)
 
-_UNFINISHED = re.compile(r"fsimage\.ckpt_\d+|edits_tmp_.*|(VERSION|seen_txid|fsimage\w*\.md5)\.tmp")
+_UNFINISHED = re.compile(
+    r"fsimage\.ckpt_\d+|edits_tmp_.*|(VERSION|seen_txid|hdfsd-lineage|fsimage\w*\.md5)\.tmp"
+)
 
 
 async def remove_leftovers(disk: Disk, directories: Iterable[str]) -> None:

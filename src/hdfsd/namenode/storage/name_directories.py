@@ -25,6 +25,7 @@ from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog import files
 from hdfsd.namenode.storage.damage import Damage
 from hdfsd.namenode.storage.image_check import CheckImage
+from hdfsd.namenode.storage.image_lineage import store_lineage
 from hdfsd.namenode.storage.image_receiver import Announced, IncomingImage
 from hdfsd.namenode.storage.needed_directories import Needs
 from hdfsd.namenode.storage.stored_segments import (
@@ -36,6 +37,7 @@ from hdfsd.namenode.storage.stored_segments import (
 )
 from hdfsd.ports.disk import Disk, DiskLock
 from hdfsd.ports.forked_writer import SnapshotLost, SnapshotWriter, WrittenFile
+from hdfsd.storage.lineage import UNKNOWN, Lineage
 from hdfsd.storage.long_lists import select
 from hdfsd.storage.name_version import (
     VERSION,
@@ -137,6 +139,8 @@ class NameStorage:
         """Whether a running NameNode has no shared journal, so that edits exist only here."""
         self.empty_dirs: set[str] = set()
         """The failed directories that only lack their content, and get it without a request."""
+        self.lineage: Callable[[], Lineage] = lambda: UNKNOWN
+        """The function that returns the namespace's lineage, which is stored with each image."""
         self.damage = Damage()
         self.watches = {directory: disk.watch(directory) for directory in self.all_dirs}
         self.hanging_dirs: list[str] = []
@@ -556,7 +560,7 @@ class NameStorage:
             self.unchecked.append(txid)
 
     async def _publish(self, txid: TxId, written: WrittenFile) -> None:
-        """Writes the digest first, so that an image with its final name always has one."""
+        """Writes the digest and the lineage before the image gets its final name."""
         name = files.image_name(txid)
         line = files.md5_line(written.md5_hex, name).encode()
 
@@ -565,6 +569,7 @@ class NameStorage:
             partial = f"{current}/{files.checkpoint_name(txid)}"
             try:
                 await self._disk.write_atomic(f"{current}/{files.md5_name(name)}", line)
+                await store_lineage(self._disk, current, self.lineage())
                 await self._disk.rename(partial, f"{current}/{name}")
                 self.damage.resolve(f"{current}/{name}")
             except OSError as error:

@@ -26,6 +26,7 @@ from hdfsd.base.errors import DeadlineExceeded, HdfsdError, LinkError
 from hdfsd.base.ids import TxId
 from hdfsd.config.settings.namenode import CheckpointSettings
 from hdfsd.namenode.background.image_saver import Images
+from hdfsd.namenode.edits.known_lineage import is_image_diverged
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.image_receiver import Announced
@@ -43,7 +44,9 @@ from hdfsd.standby.image_upload import (
     RESUME_HEADER,
     RESUME_STATUS,
     ROLLBACK_IMAGE,
+    TIMELINE_HEADER,
     SavedImage,
+    parse_timeline,
 )
 from hdfsd.web.namenode.stored_files import ILLEGAL, Refused, StoredFiles, number
 from hdfsd.web.server.text_responses import text_with_reason
@@ -131,6 +134,7 @@ class ImageTransfer:
         try:
             self._check_state(request)
             self._check_history(txid, request.headers.get(HISTORY_HEADER.lower()))
+            self._check_timeline(txid, request.headers.get(TIMELINE_HEADER.lower()))
             self._check_wanted(txid, kind)
             self._check_space(size)
         except Refused as refusal:
@@ -240,6 +244,16 @@ class ImageTransfer:
                 403,
                 f"The image has transactions up to {txid}, but this NameNode has only"
                 f" {applied_txid}: it was made before this NameNode was restored",
+            )
+
+    def _check_timeline(self, txid: TxId, named: str | None) -> None:
+        """Refuses the image of a diverged sender, even if no command has announced the rewind."""
+        if named and is_image_diverged(self._storage.lineage(), txid, parse_timeline(named)):
+            raise Refused(
+                403,
+                f"The image has transaction {txid} from a timeline that has diverged from this"
+                " NameNode's. One of them has missed a way back in time, such as the return to a"
+                " copy of the JournalNodes' directories",
             )
 
     def _check_space(self, size: int) -> None:

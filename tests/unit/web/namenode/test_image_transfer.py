@@ -13,6 +13,7 @@ from hdfsd import __version__
 from hdfsd.base.errors import CorruptData, OutcomeUnknown
 from hdfsd.base.ids import TxId
 from hdfsd.ports.http import FileBody, HttpRequest, HttpResponse
+from hdfsd.storage.lineage import Lineage, Timeline
 from hdfsd.web.namenode.image_transfer import ImageTransfer
 from tests.support.fakes.small_namenode import LivingNameNode, on_virtual_time
 
@@ -491,3 +492,31 @@ def test_a_full_disk_is_told() -> None:
         assert node.images() == [0]
 
     play(story)
+
+
+@pytest.mark.parametrize(
+    ("txid", "timeline", "status"),
+    [
+        (4, "2:20:3", 200),
+        (9, "4:40:6", 200),
+        (9, "", 200),
+        (2, "1:10:1", 200),  # The lineage does not reach back so far.
+        (9, "5:50:8", 200),  # The receiver has not heard of this writer yet.
+        (9, f"{1 << 60}:50:1", 200),  # Timelines of different eras are not compared.
+        (7, "2:20:3", 403),
+        (9, "2:20:3", 403),
+        (9, "4:41:6", 403),
+        (9, "5:50:7", 403),
+        (9, "4:40", 410),
+    ],
+)
+def test_an_image_of_a_diverged_timeline_is_refused(txid: int, timeline: str, status: int) -> None:
+    own = Lineage((Timeline(2, 20, 3), Timeline(4, 40, 6)), 2).with_decided(7)
+
+    async def story(node: Node) -> None:
+        node.made.storage.lineage = lambda: own
+        response = await node.put(txid, headers={"x-hdfsd-timeline": timeline})
+        assert response.status == status
+        assert (txid in node.images()) == ("hdfsd-lineage" in node.current()) == (status == 200)
+
+    play(story, dfs__namenode__checkpoint__txns="1")

@@ -1,0 +1,100 @@
+"""The lineage is stored with each image, and a stale file is never taken for that of an image."""
+
+from __future__ import annotations
+
+import asyncio
+from errno import ENOSPC
+from unittest.mock import Mock
+
+import pytest
+
+from hdfsd.base.ids import TxId
+from hdfsd.editlog import files
+from hdfsd.namenode.storage import image_lineage
+from hdfsd.namenode.storage.image_lineage import load_lineage, store_lineage
+from hdfsd.sim.ports.world import Process
+from hdfsd.storage.lineage import LINEAGE_FILE, UNKNOWN, Lineage, Timeline, parse_lineage
+from hdfsd.storage.lineage_file import read_lineage
+from hdfsd.web.namenode import image_transfer
+from tests.support.fakes.small_cluster import SmallCluster
+from tests.support.fakes.small_namenode import LivingNameNode, on_virtual_time
+
+OWN = Lineage((Timeline(1, 10, 1),), 1).with_decided(7)
+STALE = Lineage((Timeline(5, 50, 1),), 5).with_decided(20)
+FIRST, SECOND = "/name/current", "/second/current"
+
+
+@pytest.mark.parametrize(("txid", "loaded"), [(7, OWN), (4, OWN.up_to(4)), (8, UNKNOWN)])
+def test_a_start_takes_only_the_lineage_of_its_image(txid: TxId, loaded: Lineage) -> None:
+    async def story(made: LivingNameNode) -> None:
+        disk = made.ports.disk
+        await disk.write_atomic(f"{FIRST}/{files.image_name(txid)}", b"")
+        await store_lineage(disk, FIRST, OWN)
+        await store_lineage(disk, SECOND, STALE)
+        assert await load_lineage(disk, ["/absent", "/second", "/name"], txid) == loaded
+        assert read_lineage(disk, FIRST) == OWN.up_to(txid)
+
+    on_virtual_time(story, dfs__namenode__name__dir="/name,/second")
+
+
+@pytest.mark.parametrize("own", [UNKNOWN, OWN], ids=["command", "full disk"])
+def test_an_image_without_its_lineage_removes_the_file(
+    own: Lineage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def story(made: LivingNameNode) -> None:
+        await store_lineage(made.ports.disk, FIRST, STALE)
+        monkeypatch.setattr(image_lineage, "write_lineage", Mock(side_effect=OSError(ENOSPC, "")))
+        made.storage.lineage = lambda: own
+        await made.lifecycle.images.save()
+        assert LINEAGE_FILE not in made.ports.disk.list(FIRST)
+        assert not made.storage.failed_dirs
+
+    on_virtual_time(story)
+
+
+def test_the_lineage_precedes_the_image_in_a_restored_directory_too(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    async def story(made: LivingNameNode) -> None:
+        disk, life, rename = made.ports.disk, made.lifecycle, made.ports.disk.rename
+        found = {}
+
+        async def watched(source: str, target: str) -> None:
+            current, _, name = target.rpartition("/")
+            if files.parse_image(name):
+                found[current] = read_lineage(disk, current)
+            await rename(source, target)
+
+        monkeypatch.setattr(disk, "rename", watched)
+        made.storage.lineage = lambda: OWN
+        await life.start()
+        await life.become_active()
+        await life.record_progress()
+        assert LINEAGE_FILE not in disk.list(FIRST)
+        await store_lineage(disk, SECOND, STALE)
+        made.storage.set_aside("/second", "it is away")
+        life.images.failed_directories.restore = True
+        await life.images.save()
+        await asyncio.sleep(1)
+        assert found == {FIRST: OWN, SECOND: OWN}
+
+    on_virtual_time(story, dfs__namenode__name__dir="/name,/second")
+
+
+def test_a_checkpoint_names_its_timeline_and_both_namenodes_store_it(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    small = SmallCluster(dfs_namenode_checkpoint_txns="1", dfs_namenode_checkpoint_check_period="1")
+    check = Mock(wraps=image_transfer.is_image_diverged)
+    monkeypatch.setattr(image_transfer, "is_image_diverged", check)
+
+    async def scenario(process: Process) -> None:
+        await asyncio.sleep(3)
+        _, txid, timeline = check.call_args_list[0].args
+        for name in small.cluster.namenodes:
+            file = small.cluster.machines[name].platter.file(f"{FIRST}/{LINEAGE_FILE}")
+            stored = parse_lineage(bytes(file.data), name)
+            assert stored.decided.txid >= txid
+            assert stored.timeline_at(txid) == timeline
+
+    small.play(scenario)
