@@ -175,6 +175,8 @@ class JournalChannels:
         """Whether the writer adds a timeline. One that copies the edits of others adds none."""
         self.read_lineage = UNKNOWN
         """The lineage of the quorum that has answered the last read of edits or manifests."""
+        self.needs_witnesses = True
+        """Whether others may know more than the writer. One that reconnects knows all commits."""
         self.witnesses: Collection[NodeId] = ()
         """The journals whose answers a takeover awaits briefly beyond a majority (Q10)."""
         self.is_pinned = False

@@ -201,7 +201,7 @@ async def _promises(
         if votes.verdict is not VoteResult.WON:
             raise QuorumLost("getJournalState", votes.reasons(f"no answer in {timeout_ms} ms"))
         is_doubted = any(details_in(state).get(RESTARTED) for state in votes.answers.values())
-        channels.witnesses = tuple(replies) if is_doubted else ()
+        channels.witnesses = tuple(replies) if is_doubted and channels.needs_witnesses else ()
         await _hear_witnesses(channels, votes, replies)
         if rest_ms:
             await channels.collect_more(votes, replies, rest_ms)

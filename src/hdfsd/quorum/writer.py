@@ -105,6 +105,7 @@ class QuorumWriter:
         then has `timeout_ms` to come back, and no other writer may have a later epoch.
         """
         self._state.begin_recovery()
+        self._channels.needs_witnesses = successor_of is None
         try:
             epoch, last = await self._take_over(successor_of, timeout_ms)
         except QuorumLost as error:

@@ -200,4 +200,4 @@ async def test_each_attempt_to_reconnect_gets_the_exact_rest_of_the_time(quorum:
     await pause(7.3)
     with pytest.raises(QuorumLost):
         await ReconnectingWriter(lambda: inner, 20_500).confirm()
-    assert given_ms == pytest.approx([20_500, 13_000, 5500], abs=1)
+    assert given_ms == pytest.approx([20_500, 13_000, 5_400], abs=1)

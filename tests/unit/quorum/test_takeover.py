@@ -11,6 +11,7 @@ from hdfsd.base.ids import Epoch, TxId
 from hdfsd.editlog.files import inprogress_name
 from hdfsd.journal import layout
 from hdfsd.journal.effects import NoteCommitted, PersistPromise
+from hdfsd.quorum import takeover
 from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
 from hdfsd.quorum.restore_point import RESTORED_EPOCH
 from hdfsd.sim.journals import CURRENT_DIR
@@ -407,3 +408,23 @@ async def test_a_takeover_uses_no_further_epoch_once_its_wait_has_reached_the_ti
         with pytest.raises(QuorumLost, match=text):
             await quorum.journal(new_epoch_ms=timeout_ms).recover()
         assert quorum.hosted("1").acceptor.state.promised == epoch
+
+
+@simulated
+async def test_a_stalled_takeover_asks_for_the_slowest_promise(quorum: Quorum) -> None:
+    await (await quorum.writer(3)).close()
+    quorum.hosted("3").acceptor.state.promised = Epoch(100)
+    quorum.disturb("3", "get_journal_state", 0.2)
+    quorum.disturb("1", "new_epoch", SILENT)
+    new = quorum.journal()
+    assert (await new.recover(), new.epoch) == (3, 101)
+
+
+@simulated
+async def test_a_new_era_begins_above_the_highest_promise(quorum: Quorum) -> None:
+    await (await quorum.writer(3)).close()
+    quorum.kill("3")
+    quorum.hosted("1").acceptor.state.promised = Epoch(0)
+    quorum.hosted("2").acceptor.state.promised = Epoch((5 << 32) + 7)
+    await takeover.begin_era(quorum.journal().channels, is_rewritten=False)
+    assert [quorum.hosted(one).acceptor.state.promised for one in "12"] == [(6 << 32) + 1] * 2
