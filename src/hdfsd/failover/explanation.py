@@ -18,7 +18,14 @@ from hdfsd.config.settings.locks import LockKind, lock_kind, session_timeout_ms
 from hdfsd.config.web_addresses import url_of
 from hdfsd.failover.active_periods import active_periods
 from hdfsd.failover.causes import OWN_BREADCRUMB, dead_process
-from hdfsd.failover.forecast import UNKNOWN, NodeView, Timing, forecast, obstacle_in_controller
+from hdfsd.failover.forecast import (
+    UNKNOWN,
+    NodeView,
+    Timing,
+    fatal_obstacle,
+    forecast,
+    obstacle_in_controller,
+)
 from hdfsd.failover.policy import ServiceState
 from hdfsd.failover.timeline import FAILOVERS_MAX, with_reason
 
@@ -45,6 +52,8 @@ class NodeReport:
     """The journals that an active NameNode writes to, each with its lag."""
     applied_txid: int | None = None
     """The last transaction in the NameNode's memory; None if unknown."""
+    takeover_failure: str = ""
+    """Why a takeover by this standby would fail, and the cure; "" if no reason is known."""
 
     def view(self) -> NodeView:
         election = self.controller.get("election", {})
@@ -55,7 +64,7 @@ class NodeReport:
             self.state,
             self.trouble,
             election.get("state", UNKNOWN if self.controller_lives else ""),
-            obstacle_in_controller(self.controller),
+            fatal_obstacle(self.takeover_failure) or obstacle_in_controller(self.controller),
             takeover["limit_ms"] if can_seize and not takeover.get("obstacle") else None,
             " ".join(self.controller.get("not_ready", "").split()),
         )
@@ -67,6 +76,7 @@ class NodeReport:
             "page": url_of(self.addresses.http),
             "state": None if self.state is None else self.state.name.lower(),
             "trouble": self.trouble,
+            "takeover_failure": self.takeover_failure,
             "last_transition_wall_ms": self.since_wall_ms,
             "transitions": list(self.transitions),
             "transition_records": list(self.transition_records),

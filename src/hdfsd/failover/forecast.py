@@ -15,6 +15,7 @@ from hdfsd.config.settings.locks import LockKind
 from hdfsd.failover.policy import ServiceState
 from hdfsd.failover.takeover.cut_rule import REPORTS
 from hdfsd.failover.takeover.rule import ATTEMPTS
+from hdfsd.wire.status_texts import TAKEOVER_WOULD_FAIL
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,10 +121,17 @@ def obstacle_of(node: NodeView) -> str:
     return node.obstacle
 
 
+def fatal_obstacle(obstacle: str) -> str:
+    """Returns the first sentence of a NameNode's obstacle if it rules out any takeover, or ""."""
+    return obstacle.partition(". ")[0] if obstacle.startswith(TAKEOVER_WOULD_FAIL) else ""
+
+
 def obstacle_in_controller(controller: Mapping[str, Any]) -> str:
     """Returns why a controller can't win the election, from its own explanation; "" if it can."""
     if refusal := controller.get("lock", {}).get("refusal"):
         return f"its controller could not take the lock: {refusal}"
+    if fatal := fatal_obstacle((controller.get("takeover") or {}).get("obstacle", "")):
+        return fatal
     if not controller or controller["election"]["state"] != "OUT":
         return ""
     if not controller.get("eligible", True):

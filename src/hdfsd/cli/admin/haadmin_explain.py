@@ -5,6 +5,8 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any
 
+from hdfsd.failover.forecast import fatal_obstacle
+
 
 def format_lines(report: dict[str, Any]) -> list[str]:
     lines = [f"Nameservice {report['nameservice']}, asked {_time(report['asked_wall_ms'])}", ""]
@@ -34,6 +36,8 @@ def _node_lines(node: dict[str, Any]) -> list[str]:
     state = node["state"] or "does not answer"
     health = f", unhealthy: {node['trouble']}" if node["trouble"] else ""
     lines = [f"{node['id']} at {node['address']}: {state}{health}"]
+    if failure := node.get("takeover_failure"):
+        lines.append(f"  {failure}")
     controller = node["controller"]
     if "error" in controller:
         return [*lines, f"  controller: {controller['error']}"]
@@ -76,7 +80,9 @@ def _evidence_lines(takeover: dict[str, Any] | None) -> list[str]:
     if not takeover["has_witnesses"]:
         lines.append("no majority of the JournalNodes reports that: they are away, or Hadoop's")
     if obstacle := takeover.get("obstacle"):
-        lines.append(f"its NameNode could not serve at once: {obstacle}")
+        lines.append(
+            f"its NameNode could not serve at once: {fatal_obstacle(obstacle) or obstacle}"
+        )
     elif takeover["has_answered"] and takeover["has_witnesses"]:
         return [*lines, f"takes the lock if both are silent for {takeover['limit_ms']} ms"]
     return [*lines, "waits for the holder's session to end if that machine is lost"]

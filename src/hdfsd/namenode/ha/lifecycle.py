@@ -20,6 +20,7 @@ from hdfsd.base.errors import (
     NotBuilt,
     QuorumLost,
     ServiceFailed,
+    StorageError,
     ensure,
 )
 from hdfsd.base.ids import TxId, era_of
@@ -53,7 +54,12 @@ from hdfsd.namenode.storage.hanging_directories import watch_for_hangs
 from hdfsd.namenode.storage.image_check import checker
 from hdfsd.namenode.storage.image_lineage import load_lineage
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namenode.storage.reached_txid import SeenTxid, require_reached
+from hdfsd.namenode.storage.reached_txid import (
+    SeenTxid,
+    describe_loss,
+    reached_txid,
+    ways_out,
+)
 from hdfsd.namenode.storage.way_back_marks import WayBackMarks
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
 from hdfsd.namenode.upgrade.rolling import RollingUpgrade
@@ -80,12 +86,15 @@ from hdfsd.storage.name_version import written_layout
 from hdfsd.wire.messages import Message
 from hdfsd.wire.methods import Category
 from hdfsd.wire.services import CLIENT_PROTOCOL, Method
+from hdfsd.wire.status_texts import TAKEOVER_WOULD_FAIL
 
 log = logging.getLogger(__name__)
 
 TIMELINE_ENTRIES = 100
 JOURNALS_MS = 500
 """The time in which a majority of the JournalNodes must answer a standby that is to take over."""
+MANIFESTS_MS = 250
+"""The further time in which the list of segments may show that the journal is long enough."""
 STANDBY_TASKS = ("tail", "checkpoint", "roll")
 ACTIVE_TASKS = (
     "leases",
@@ -172,6 +181,8 @@ class Lifecycle:
             self._history = HistoryWatch(make_journal, state, storage, clock)
         self._writer: JournalWriter | None = None
         self._recovered_txid = TxId(0)
+        self._stored_txid = TxId(0)
+        """The txid that the name directories had reached at the start or at the last takeover."""
         self._former_writer: FormerWriter | None = None
         self._replayed: int | None = None
         """The number of transactions that the current transition has replayed."""
@@ -271,6 +282,7 @@ class Lifecycle:
             self._on_caught_up()
             await self._transition(HAState.ACTIVE)
             return
+        self._stored_txid = reached_txid(self._disk, self._storage)
         image_txid = self._state.applied_txid
         self._lineage.own = await load_lineage(self._disk, self._storage.image_dirs, image_txid)
         if self._retries is not None:
@@ -355,12 +367,30 @@ class Lifecycle:
 
     async def takeover_obstacle(self) -> str:
         """Returns why this standby could not serve at once, or "" if it could."""
-        lag_txns: int | None = 0
+        # The journal grows, so this value must be older than the JournalNodes' answers.
+        reached = max(self._stored_txid, self._state.applied_txid)
+        last: int | None = 0
         if isinstance(self._reader, QuorumJournal):
             last = await ask_last_txid(self._reader.channels, JOURNALS_MS)
-            lag_txns = None if last is None else last - self._state.applied_txid
+        if last is not None and (loss := await self._foreseen_loss(last, reached)):
+            return self._state.unfit or f"{TAKEOVER_WOULD_FAIL}: {loss}"
+        lag_txns = None if last is None else last - self._state.applied_txid
         now_ms = self._clock.now_ms()
         return self.not_ready or obstacle_to_serving(self._state.blocks, lag_txns, now_ms)
+
+    async def _foreseen_loss(self, reported_txid: int, reached: int) -> str:
+        """Returns the refusal that a takeover would meet (P19), or "". Only hdfsd's JournalNodes
+        contribute to `reported_txid`, so the segments are listed if it is too low."""
+        last = reported_txid or self._state.applied_txid
+        if last >= reached or self._reader is None or self._committer is not None:
+            return ""
+        try:
+            async with asyncio.timeout(MANIFESTS_MS / 1000):
+                last = max(last, await self._reader.newest_txid())
+        except (HdfsdError, OSError):
+            if not reported_txid:
+                return ""
+        return describe_loss("the shared journal", last, reached) if last < reached else ""
 
     async def catch_up(self) -> TxId:
         """Reads the journal to its end now, not at the next period; returns the last applied
@@ -548,10 +578,10 @@ class Lifecycle:
 
     async def _claim_epoch(self) -> None:
         if self._make_journal is not None and self._make_writer is not None:
+            self._stored_txid = reached_txid(self._disk, self._storage)
             self._writer = self._make_writer()
-            if isinstance(self._writer, ReconnectingWriter):
-                self._writer.current.reached_txid = self._state.applied_txid
-            self._recovered_txid = await self._writer.recover()
+            reached = max(self._stored_txid, self._state.applied_txid)
+            self._recovered_txid = await _recover(self._writer, reached)
             self._former_writer = FormerWriter(self._clock.now_ms())
             if isinstance(self._writer, ReconnectingWriter):
                 self._former_writer = self._writer.current.channels.former_writer
@@ -566,13 +596,11 @@ class Lifecycle:
             return
         try:
             await self._history.compare()
-            require_reached(
-                self._disk,
-                self._storage,
-                "the shared journal",
-                self._recovered_txid,
-                applied_txid=self._state.applied_txid,
-            )
+            reached = max(self._stored_txid, self._state.applied_txid)
+            if self._recovered_txid < reached:
+                raise StorageError(
+                    describe_loss("the shared journal", self._recovered_txid, reached)
+                )
             self._replayed = await self._tailer().catch_up()
         except (NotBuilt, OtherHistory) as error:
             await self._stop_following(error)
@@ -848,3 +876,18 @@ class Lifecycle:
     @property
     def committer(self) -> Committer | None:
         return self._committer
+
+
+async def _recover(writer: JournalWriter, reached: TxId) -> TxId:
+    """Recovers the journal and returns its last txid. Raises QuorumLost instead of ending the log
+    before `reached` while a JournalNode is absent (Q10)."""
+    if isinstance(writer, ReconnectingWriter):
+        writer.current.reached_txid = reached
+    try:
+        return await writer.recover()
+    except QuorumLost as error:
+        if f"has seen transaction {reached}" not in error.what:
+            raise
+        advice = ways_out("the journal's end")
+        what = f"{error.what}. Start the absent JournalNodes first. {advice}. The recovery failed"
+        raise QuorumLost(what, error.reasons) from error

@@ -59,12 +59,24 @@ def require_reached(
     """Raises StorageError if `what`, which ends at `last_txid`, lacks durable transactions."""
     reached = max(reached_txid(disk, storage), applied_txid)
     if last_txid < reached:
-        raise StorageError(
-            f"{what} ends at transaction {last_txid}, but this NameNode has seen transaction"
-            f" {reached}: acknowledged edits would be lost. {remedy}. To accept the loss instead,"
-            f" remove {CURRENT}/{SEEN_TXID} and all images after transaction {last_txid} from the"
-            " name directories of every NameNode"
-        )
+        raise StorageError(describe_loss(what, last_txid, reached, remedy))
+
+
+def describe_loss(what: str, last_txid: int, reached: int, remedy: str = RESTORE) -> str:
+    """Returns the refusal of edits that end before the reached transaction."""
+    return (
+        f"{what} ends at transaction {last_txid}, but this NameNode has seen transaction"
+        f" {reached}: acknowledged edits would be lost."
+        f" {ways_out(f'transaction {last_txid}', remedy)}"
+    )
+
+
+def ways_out(end: str, remedy: str = RESTORE) -> str:
+    """Returns the manual's advice for edits that reach only to `end`."""
+    return (
+        f"{remedy}. To accept the loss instead, remove {CURRENT}/{SEEN_TXID} and all images after"
+        f" {end} from the name directories of every NameNode"
+    )
 
 
 class SeenTxid:

@@ -16,6 +16,9 @@ from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.web_addresses import url_of
 from hdfsd.failover.calls import Clients
 from hdfsd.failover.explanation import NodeReport
+from hdfsd.failover.forecast import fatal_obstacle
+from hdfsd.failover.policy import ServiceState
+from hdfsd.failover.takeover.questions import NameNodeQuestions
 from hdfsd.ports.http import HttpClient
 from hdfsd.web.metrics.jmx_client import FAILOVER_BEAN, STATUS_BEAN, read_bean, read_last_txid
 from hdfsd.wire.extension_ids import EXPLAIN
@@ -41,9 +44,15 @@ class Explainer:
     async def _collect_from(self, addresses: NameNodeAddresses) -> NodeReport:
         report = NodeReport(addresses)
         await asyncio.gather(
-            self._read_state(report), self._read_controller(report), self._read_jmx(report)
+            self._read_namenode(report), self._read_controller(report), self._read_jmx(report)
         )
         return report
+
+    async def _read_namenode(self, report: NodeReport) -> None:
+        await self._read_state(report)
+        if report.state is ServiceState.STANDBY and not report.trouble:
+            obstacle = await NameNodeQuestions(self._clients, report.addresses).own_obstacle()
+            report.takeover_failure = obstacle if fatal_obstacle(obstacle) else ""
 
     async def _read_state(self, report: NodeReport) -> None:
         service = self._clients.ha_service(report.addresses.for_servers)

@@ -3,15 +3,25 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from hdfsd.base.errors import ServiceFailed
 from hdfsd.base.ids import TxId
+from hdfsd.cli.admin.haadmin_explain import format_lines
+from hdfsd.config.configuration import Configuration
+from hdfsd.failover.calls import RpcClients
+from hdfsd.failover.explanation import explanation, timing_of
+from hdfsd.failover.forecast import obstacle_in_controller
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.reached_txid import SeenTxid, reached_txid
+from hdfsd.sim.cluster import USER
+from hdfsd.sim.ports.world import Process
+from hdfsd.web.namenode.failover_explainer import Explainer
+from tests.support.fakes.small_cluster import SmallCluster
 from tests.support.fakes.small_namenode import LivingNameNode, durable, mkdirs, on_virtual_time
 
 SEVEN = f"{7:019d}"
@@ -70,3 +80,66 @@ def test_no_namenode_becomes_active_on_a_journal_that_went_back(left: int) -> No
         assert made.content.newest == left
 
     on_virtual_time(story)
+
+
+def test_a_standby_foresees_the_refusal_until_the_journal_is_long_enough() -> None:
+    async def story(made: LivingNameNode) -> None:
+        await made.storage.write_seen_txid(TxId(2))
+        await made.lifecycle.start()
+        obstacle = await made.lifecycle.takeover_obstacle()
+        assert "ends at transaction 0, but this NameNode has seen transaction 2" in obstacle
+        assert obstacle_in_controller({"takeover": {"obstacle": obstacle}}).endswith("be lost")
+        other = LivingNameNode(replace(made.ports, name="nn2"), made.content)
+        await other.format()
+        other.load()
+        await other.lifecycle.start()
+        await other.lifecycle.become_active()
+        await other.lifecycle.become_standby()
+        assert "would fail" not in await made.lifecycle.takeover_obstacle()
+
+    on_virtual_time(story)
+
+
+async def restart_standby_with_high_seen_txid(small: SmallCluster) -> None:
+    process = small.cluster.nodes[f"{small.standby}/namenode"].process
+    assert process is not None
+    await process.disk.write_atomic("/name/current/seen_txid", b"999\n")
+    process.kill()
+    await asyncio.sleep(1)
+
+
+def test_explain_promises_no_takeover_with_too_high_a_seen_txid() -> None:
+    small = SmallCluster()
+
+    async def scenario(process: Process) -> None:
+        await restart_standby_with_high_seen_txid(small)
+        clients = RpcClients(process.network, process.dice, USER)
+        nodes = [server._settings.addresses for server in small.cluster.namenodes.values()]
+        reports = await Explainer(clients, process.http_client).collect(nodes)
+        timing = replace(timing_of(Configuration.defaults()), automatic=True)
+        text = "\n".join(format_lines(explanation("ns", reports, timing, 0)))
+        assert f"NO NameNode takes over ({small.standby}: its takeover would fail" in text
+        assert "becomes active" not in text
+        assert text.count("remove current/seen_txid") == 1
+
+    small.play(scenario)
+
+
+@pytest.mark.parametrize("is_absent", [True, False])
+def test_a_short_journal_ends_a_standby_only_if_all_journalnodes_answer(is_absent: bool) -> None:
+    small = SmallCluster(**{"dfs.ha.log-roll.period": "1h"})
+
+    async def scenario(process: Process) -> None:
+        await restart_standby_with_high_seen_txid(small)
+        life = small.cluster.namenodes[small.standby].lifecycle
+        for node in small.cluster.nodes_of("jn3") if is_absent else ():
+            assert node.process is not None
+            node.may_run.clear()
+            node.process.kill()
+        outcome = "stays a standby" if is_absent else "active failed: the shared journal ends at"
+        refusal = f"{outcome}.* seen transaction 999.*-initializeSharedEdits.*current/seen_txid"
+        with pytest.raises(ServiceFailed, match=refusal):
+            await life.become_active()
+        assert (life.not_ready is None) == is_absent
+
+    small.play(scenario)
