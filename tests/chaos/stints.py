@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 LINE = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d),(\d{3}) [A-Z]+ hdfsd\.([\w.]+): (.*)")
+LOGGERS = ("quorum.writer", "namenode.ha.lifecycle", "namenode.ha.active_log")
 EPOCH = re.compile(r"epoch (\d+) established|the journal is recovered: epoch (\d+),")
 """Only writers on JournalNodes log the first line, also when they recover without a transition."""
 ACTIVE = re.compile(r"\w+ → active in ")
@@ -63,7 +64,7 @@ def _ended(stint: Stint, ends_s: Sequence[float]) -> Stint:
 
 def _events(lines: Iterable[str]) -> Iterator[tuple[float, str]]:
     for line in lines:
-        if (match := LINE.match(line)) and match[3] in ("quorum.writer", "namenode.ha.lifecycle"):
+        if (match := LINE.match(line)) and match[3] in LOGGERS:
             moment = datetime.strptime(match[1], "%Y-%m-%d %H:%M:%S").replace(tzinfo=UTC)
             yield moment.timestamp() + int(match[2]) / 1000, match[4]
 

@@ -140,8 +140,8 @@ def test_stints_are_read_from_a_log() -> None:
 def test_writers_on_other_journals_log_their_epoch_once() -> None:
     log = """\
 2026-11-28 04:00:00,000 INFO hdfsd.quorum.writer: epoch 4 established; newest segment: 1
-2026-11-28 04:00:01,000 INFO hdfsd.namenode.ha.lifecycle: the journal is recovered: epoch 4, last \
-transaction 3
+2026-11-28 04:00:01,000 INFO hdfsd.namenode.ha.active_log: the journal is recovered: epoch 4, \
+last transaction 3
 2026-11-28 04:00:02,000 INFO hdfsd.namenode.ha.lifecycle: the journal is recovered: epoch 6, last \
 transaction 9
 """

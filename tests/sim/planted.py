@@ -27,6 +27,7 @@ from hdfsd.namenode import server
 from hdfsd.namenode.background.file_keys import FileKeys
 from hdfsd.namenode.edits.committer import Committer
 from hdfsd.namenode.ha import transition
+from hdfsd.namenode.ha.follower import Follower
 from hdfsd.namenode.ha.held_retries import HeldRetries
 from hdfsd.namenode.ha.lifecycle import Lifecycle
 from hdfsd.namenode.ha.observer_reads import ObserverReads
@@ -69,10 +70,10 @@ def keep_no_old_state(patch: pytest.MonkeyPatch) -> None:
 def forget_calls_before_the_image(patch: pytest.MonkeyPatch) -> None:
     """As in Hadoop, a NameNode does not recognise retries of calls from before its image."""
 
-    async def recall(self: Lifecycle) -> None:
+    async def recall(self: Follower) -> None:
         pass
 
-    patch.setattr(Lifecycle, "_restore_calls", recall)
+    patch.setattr(Follower, "_restore_calls", recall)
 
 
 def promise_an_epoch_twice(patch: pytest.MonkeyPatch) -> None:
@@ -151,7 +152,7 @@ def forget_retries_of_the_former_active(patch: pytest.MonkeyPatch) -> None:
         self.applied_txid = txid
 
     patch.setattr(NameNodeState, "replay", replay)
-    patch.setattr(Lifecycle, "_replay_run", lambda self, edits: (edits.offset, 0))
+    patch.setattr(Follower, "_replay_run", lambda self, edits: (edits.offset, 0))
 
 
 def serve_before_catching_up(patch: pytest.MonkeyPatch) -> None:
@@ -159,7 +160,7 @@ def serve_before_catching_up(patch: pytest.MonkeyPatch) -> None:
     from hdfsd.namenode.ha import lifecycle
 
     async def catch_up(self: lifecycle.Lifecycle) -> None:
-        self._state.applied_txid = self._recovered_txid
+        self._state.applied_txid = self._log.recovered_txid
 
     patch.setattr(lifecycle.Lifecycle, "_catch_up", catch_up)
 
@@ -338,14 +339,22 @@ def hold_retries_until_active(patch: pytest.MonkeyPatch) -> None:
 
 def follow_only_before_the_first_lead(patch: pytest.MonkeyPatch) -> None:
     """A NameNode that was active before does not read the journal as standby."""
-    honest = Lifecycle._tail_journal
+    honest = Follower.tail_journal
+    honest_transition = Lifecycle._run_steps
+    changed: set[Follower] = set()
 
-    async def follow(self: Lifecycle) -> None:
+    async def run_steps(self: Lifecycle, *arguments: Any) -> None:
+        await honest_transition(self, *arguments)
         if len(self.timeline) > 1:
+            changed.add(self._follower)
+
+    async def follow(self: Follower) -> None:
+        if self in changed:
             await asyncio.Event().wait()
         await honest(self)
 
-    patch.setattr(Lifecycle, "_tail_journal", follow)
+    patch.setattr(Lifecycle, "_run_steps", run_steps)
+    patch.setattr(Follower, "tail_journal", follow)
 
 
 def checkpoint_again_and_again(patch: pytest.MonkeyPatch) -> None:

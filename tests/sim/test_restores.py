@@ -21,7 +21,7 @@ from hdfsd.metadata_backup.growing_blocks import ask_for_promise
 from hdfsd.metadata_backup.manifest import SavedNamespace
 from hdfsd.metadata_backup.restored_files import journal_files, name_files
 from hdfsd.namenode.background import monitors
-from hdfsd.namenode.ha import lifecycle
+from hdfsd.namenode.ha import follower
 from hdfsd.namenode.state import discarded_history
 from hdfsd.sim.cluster import INFO, JOURNAL_DIR, USER
 from hdfsd.sim.ports.world import Process
@@ -215,13 +215,13 @@ def test_the_log_names_a_file_whose_append_was_undone(monkeypatch: pytest.Monkey
     [
         (discarded_history, "require_cut", an_append_waits_for_the_cut, "append has failed"),
         (BlockLocations, "_may_differ", a_rewritten_file_is_not_read, "other bytes"),
-        (lifecycle, "require_same_restore", a_namenode_of_another_restore_stops, "not noticed"),
+        (follower, "require_same_restore", a_namenode_of_another_restore_stops, "not noticed"),
     ],
 )
 @pytest.mark.planted
 def test_a_planted_bug_is_found(
     monkeypatch: pytest.MonkeyPatch, owner: Any, name: str, script: Any, failure: str
 ) -> None:
-    monkeypatch.setattr(owner, name, lambda *_: asyncio.sleep(0) if owner is lifecycle else None)
+    monkeypatch.setattr(owner, name, lambda *_: asyncio.sleep(0) if owner is follower else None)
     with pytest.raises(Exception, match=failure):
         play("restore", {}, script)

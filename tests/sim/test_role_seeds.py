@@ -7,7 +7,7 @@ import pytest
 from hdfsd.failover import precedence
 from hdfsd.failover.precedence import Precedence
 from hdfsd.failover.readiness import JoinDecision
-from hdfsd.namenode.ha import lifecycle
+from hdfsd.namenode.ha import active_log, lifecycle
 from hdfsd.namenode.ha.current_reads import CurrentReads
 from hdfsd.namenode.services.ha import HaService
 from hdfsd.rpc.terms import Terms
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.sim
 
 
 def serve_without_awaiting_the_predecessor(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(lifecycle, "confirmation_ms", lambda _: 0)
+    patch.setattr(active_log, "confirmation_ms", lambda _: 0)
 
 
 def trust_connections_from_before_a_step_down(patch: pytest.MonkeyPatch) -> None:

@@ -6,7 +6,7 @@ import pytest
 
 from hdfsd.journal import service
 from hdfsd.namenode.edits.same_history import HistoryWatch
-from hdfsd.namenode.ha import lifecycle
+from hdfsd.namenode.ha import active_log
 from hdfsd.namespace import histories
 from hdfsd.quorum import eras, takeover
 from hdfsd.sim.way_back_seeds import run_seed
@@ -35,7 +35,7 @@ def compare_only_at_the_starts_of_segments(patch: pytest.MonkeyPatch) -> None:
 
 
 def name_a_history_only_once(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(lifecycle, "ops_to_repeat", lambda _: [])
+    patch.setattr(active_log, "ops_to_repeat", lambda _: [])
 
 
 def write_on_a_partly_restored_journal(patch: pytest.MonkeyPatch) -> None:
