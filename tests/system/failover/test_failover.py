@@ -9,6 +9,7 @@ import asyncio
 from collections.abc import Callable
 
 import pytest
+from hdfs_native import Client
 
 from hdfsd.base.errors import HdfsdError, OutcomeUnknown
 from hdfsd.wire.messages import client_namenode
@@ -134,10 +135,12 @@ def test_a_frozen_active_wakes_up_deposed(cluster: MiniCluster) -> None:
 
 def thaw(cluster: MiniCluster, watch: Watch, frozen: str) -> None:
     """Wakes the frozen NameNode up once the other one has acknowledged writes."""
-    watch.wait_for_active(other_than=frozen)
-    # Existing clients wait for the frozen NameNode until it wakes up; only new ones use the other.
-    client_of(cluster).mkdirs("/by-the-other", 0o755, True)
-    cluster.faults.thaw(frozen)
+    try:
+        other = cluster.address(watch.wait_for_active(other_than=frozen))
+        # hdfs-native has no time-out, so a client of the nameservice may wait for the frozen one.
+        Client(f"hdfs://{other}").mkdirs("/by-the-other", 0o755, True)
+    finally:
+        cluster.faults.thaw(frozen)
 
 
 async def late_mkdir(cluster: MiniCluster, frozen: str, thaw_it: Callable[[], None]) -> object:
