@@ -309,10 +309,11 @@ class Acceptor:
     def accept_recovery(
         self, request: qjournal.AcceptRecoveryRequestProto, effects: list[Effect]
     ) -> qjournal.AcceptRecoveryResponseProto:
-        self._admit(request.reqInfo, effects)
+        wanted = request.stateToAccept
+        decided_txid = wanted.startTxId - 1 if wanted.isInProgress else wanted.endTxId
+        self._admit(request.reqInfo, effects, decided_txid)
         self._check_caught_up()
         self.abort_segment(effects)
-        wanted = request.stateToAccept
         epoch = Epoch(request.reqInfo.epoch)
         first, last = TxId(wanted.startTxId), TxId(wanted.endTxId)
         if last <= 0 or last < first:
@@ -362,7 +363,8 @@ class Acceptor:
         for segment in doomed:
             effects.append(SetAside(segment, ".trash"))
             del self.state.segments[segment.first_txid]
-        self.keep_lineage(UNKNOWN, effects)
+        if not self.state.lineage.has_diverged:  # The other history may begin before `start`.
+            self.keep_lineage(UNKNOWN, effects)
         self.state.committed = TxId(start - 1)
         effects.append(NoteCommitted(self.state.committed))
         self.durable_txid = self.state.highest_txid

@@ -146,14 +146,15 @@ class JournalService:
         self, request: qjournal.IsFormattedRequestProto, call: Call
     ) -> Message | Awaitable[Message]:
         def answer(journal: HostedJournal) -> qjournal.IsFormattedResponseProto:
-            formatted = journal.acceptor.state.storage is not None
+            state = journal.acceptor.state
+            formatted = state.storage is not None
             reply = _with_record(journal, qjournal.IsFormattedResponseProto(isFormatted=formatted))
             details = {
                 WRITER_SILENCE: journal.writer_silent_ms,
-                LAST_TXID: journal.acceptor.state.highest_txid,
+                LAST_TXID: 0 if state.lineage.has_diverged else state.highest_txid,
             }
             declared = self._node.declared_sizes.get(journal.journal_id, 0)
-            with_size(reply, JournalSize(journal.acceptor.state.size, declared))
+            with_size(reply, JournalSize(state.size, declared))
             return attach(reply, None, details if formatted else None)
 
         return self._ask(request.jid, answer)

@@ -171,7 +171,7 @@ class JournalStore:
         await self._load_segments(names, state)
         lineage = read_lineage(self._disk, self.current)
         # The file is outdated if Hadoop or an earlier release has served a later writer.
-        if lineage.begun_epoch >= state.writer_epoch:
+        if lineage.epoch > state.writer_epoch or lineage.begun_epoch == state.writer_epoch:
             state.lineage = lineage.up_to(state.highest_txid)
         return state
 

@@ -30,8 +30,10 @@ from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import ClientLimits, RpcClient
 from hdfsd.storage.journal_members import (
+    RESTARTED,
     JournalSize,
     Membership,
+    details_in,
     identity_in,
     record_in,
     with_lineage,
@@ -152,6 +154,8 @@ class JournalChannel:
         """The function to call with the membership that is attached to an answer."""
         self.lineage: Callable[[], Lineage] = lambda: UNKNOWN
         """The function that returns the writer's lineage, which all requests but batches carry."""
+        self.may_be_outdated = True
+        """Whether the journal may have had no writer since its start (Q10)."""
         self.identity = ""
         """The identity of the JournalNode that has answered last (N3)."""
         self.twin = ""
@@ -237,6 +241,7 @@ class JournalChannel:
             scheme, port = url.scheme or scheme, url.port or port
         self.http_url = f"{scheme}://{Address(self.address.host, port)}"
         if isinstance(answer, qjournal.GetJournalStateResponseProto):
+            self.may_be_outdated = bool(details_in(answer).get(RESTARTED))
             in_order = _has_field(answer, IN_ORDER_FIELD)
             self._window = WINDOW_IN_ORDER if in_order else WINDOW_UNORDERED
 

@@ -177,8 +177,8 @@ class JournalChannels:
         """The lineage of the quorum that has answered the last read of edits or manifests."""
         self.needs_witnesses = True
         """Whether others may know more than the writer. One that reconnects knows all commits."""
-        self.witnesses: Collection[NodeId] = ()
-        """The journals whose answers a takeover awaits briefly beyond a majority (Q10)."""
+        self.silent_witnesses: set[NodeId] = set()
+        """The journals for which a takeover has waited in vain in this epoch (Q10)."""
         self.is_pinned = False
         """Whether a writer uses the channels, so that only this writer may change the set."""
         self._following = 0

@@ -26,9 +26,7 @@ from hdfsd.quorum.manifests import LAST_ANSWERS_MS, newest_txid, read_all_manife
 from hdfsd.quorum.restore_point import RESTORED_EPOCH, strays
 from hdfsd.quorum.tally import Tally, VoteResult
 from hdfsd.storage.journal_members import (
-    RESTARTED,
     attach,
-    details_in,
 )
 from hdfsd.storage.lineage import (
     TOKEN_LIMIT,
@@ -52,6 +50,10 @@ WITNESS_MS = 500
 
 class Stalled(QuorumLost):
     """A step gave up on silent journals, because the others may form a majority in a new epoch."""
+
+
+class ShortRecovery(QuorumLost):
+    """A recovery would drop durable edits, which a journal outside its majority may still have."""
 
 
 class UnusableSource(QuorumLost):
@@ -200,8 +202,7 @@ async def _promises(
         votes = await channels.collect_majority(replies, timeout_ms, what="getJournalState")
         if votes.verdict is not VoteResult.WON:
             raise QuorumLost("getJournalState", votes.reasons(f"no answer in {timeout_ms} ms"))
-        is_doubted = any(details_in(state).get(RESTARTED) for state in votes.answers.values())
-        channels.witnesses = tuple(replies) if is_doubted and channels.needs_witnesses else ()
+        channels.silent_witnesses.clear()
         await _hear_witnesses(channels, votes, replies)
         if rest_ms:
             await channels.collect_more(votes, replies, rest_ms)
@@ -211,15 +212,20 @@ async def _promises(
     return {journal: Epoch(state.lastPromisedEpoch) for journal, state in states.items()}
 
 
-async def _hear_witnesses(channels: JournalChannels, votes: Tally[Any], replies: Replies) -> None:
-    """Waits briefly for the journals outside the majority, which may have edits that a restarted
-    one has forgotten (Q10). A journal that stays silent is not awaited in the following steps."""
-    awaited = {journal: replies[journal] for journal in channels.witnesses if journal in replies}
+async def _hear_witnesses(
+    channels: JournalChannels, votes: Tally[Any], replies: Replies, *, is_short: bool = False
+) -> None:
+    """Waits briefly for the journals outside the majority if that may have forgotten edits (Q10).
+    `is_short` says that it certainly lacks some. A silent journal is awaited only in one step."""
+    voters = (one for journal, one in channels.by_journal.items() if journal in votes.answers)
+    if not is_short and not (channels.needs_witnesses and any(v.may_be_outdated for v in voters)):
+        return
+    awaited = {j: reply for j, reply in replies.items() if j not in channels.silent_witnesses}
     wait_ms = min(WITNESS_MS, channels.settings.write_ms // 4)
     await channels.collect_more(
         votes, awaited, wait_ms, until=lambda votes: all(map(votes.has_result, awaited))
     )
-    channels.witnesses = [journal for journal in awaited if journal in votes.answers]
+    channels.silent_witnesses.update(one for one in awaited if not votes.has_result(one))
 
 
 async def _promises_after(
@@ -264,7 +270,7 @@ async def recover_segment(
     first, last = decision.segment.first_txid, decision.segment.last_txid
     if last < reached_txid and len(prepared) < len(channels.by_journal):
         absent = channels.by_journal.keys() - {answer.journal for answer in prepared}
-        raise QuorumLost(
+        raise ShortRecovery(
             f"the JournalNodes that answer end at transaction {last}, but this NameNode has seen"
             f" transaction {reached_txid}",
             dict.fromkeys(sorted(absent), "it takes no part, and may have the only copy"),
@@ -410,9 +416,8 @@ async def _prepare(
 
     if votes.verdict is VoteResult.WON:
         ends = (one.segment.last_txid for one in answers() if one.segment is not None)
-        if max(ends, default=first_txid - 1) < reached_txid:
-            channels.witnesses = tuple(replies)
-        await _hear_witnesses(channels, votes, replies)
+        is_short = max(ends, default=first_txid - 1) < reached_txid
+        await _hear_witnesses(channels, votes, replies, is_short=is_short)
         await channels.collect_more(votes, replies, wait_ms, until=is_settled)
     if wait_ms < timeout_ms and not is_settled(votes) and not votes.complete:
         return await _prepare(channels, first_txid, (), patience_ms, reached_txid)

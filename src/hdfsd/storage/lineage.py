@@ -148,13 +148,17 @@ def newest_lineage(lineages: Iterable[Lineage]) -> Lineage:
 
 def contradiction(one: Lineage, other: Lineage) -> str:
     """Returns why two copies can't belong to the same history, or "" if they can."""
-    if one is other or not one.shares_era(other):
+    if one is other:
         return ""
     return _ignored_by(one, other) or _ignored_by(other, one)
 
 
 def _ignored_by(one: Lineage, other: Lineage) -> str:
     """Returns a fact of `one` that the writers of `other` would have known in the same history."""
+    if one.has_diverged and one.epoch < other.complete_from:
+        return f"the histories have diverged before epoch {other.complete_from}"
+    if not one.shares_era(other):
+        return ""
     epoch, txid = one.decided
     for later in reversed(other.timelines):
         if later.epoch <= epoch:
@@ -173,8 +177,10 @@ def _ignored_by(one: Lineage, other: Lineage) -> str:
         was_on_majority = first_txid and epoch > one.complete_from
         if was_on_majority and epoch not in tokens and other.complete_from < epoch < other.epoch:
             return f"epoch {other.epoch} did not know of epoch {epoch}"
-    if one.has_diverged and one.epoch < other.complete_from:
-        return f"the histories have diverged before epoch {other.complete_from}"
+    written = one.timeline_at(txid)
+    if written and one.decided.epoch < other.epoch and written.epoch >= other.complete_from:
+        if written not in other.timelines:
+            return f"epoch {other.epoch} did not know that epoch {written.epoch} had written"
     return ""
 
 
@@ -202,8 +208,8 @@ def foreign_timeline(own: Lineage, journal: Lineage, *, is_continued: bool) -> T
     ours, theirs = own.timeline_at(own.decided.txid), journal.timeline_at(own.decided.txid)
     if ours is None or theirs is None or ours == theirs or not own.shares_era(journal):
         return None
-    if is_continued:
+    if is_continued or journal.decided.txid >= own.decided.txid:
         return theirs
-    written = journal.timeline_at(min(own.decided.txid, journal.decided.txid))
+    written = journal.timeline_at(journal.decided.txid)
     is_foreign = written and written.epoch >= own.complete_from and written not in own.timelines
     return written if is_foreign else None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 from collections.abc import Callable
 from pathlib import Path
+from urllib.request import urlopen
 
 import pytest
 
@@ -165,6 +166,43 @@ def test_a_journalnode_with_old_files_stays_out(tmp_path: Path) -> None:
         wait_for("the end of its learning", lambda: "has caught up" in pair.log("jn"))
         pair.kill("nn1", "jn3")
         pair.check_and_write("/with-its-vote")
+
+
+def test_daemons_that_return_after_an_unannounced_rewind_stay_out(tmp_path: Path) -> None:
+    keys = EAGER | {"dfs.journalnode.sync.interval": "500"}
+    with NameNodePair(without_jars(tmp_path), keys, ("jn", "jn2", "jn3")) as pair:
+        pair.hdfs_site["dfs.namenode.shared.edits.dir"] = pair.quorum
+        diverge(pair)
+        rewound = ("nn1", "jn", "jn2")
+        pair.kill("jn", "jn2")
+        for node in rewound:
+            shutil.copytree(pair.directory(node), tmp_path / f"copy of {node}")
+        pair.start("jn", "jn2", "nn2")
+        pair.lead("nn1")
+        pair.written, txid = pair.names("nn1"), newest_image(pair, "nn2")
+        write(pair, "lost", 9)
+        wait_for("an image with them", lambda: newest_image(pair, "nn2") >= txid + 9)
+        pair.kill(*rewound, "nn2", "jn3")
+        for node in rewound:
+            shutil.rmtree(pair.directory(node))
+            (tmp_path / f"copy of {node}").rename(pair.directory(node))
+        pair.start("jn", "jn2")
+        pair.lead("nn1")
+        pair.written |= write(pair, "new", 20)
+
+        pair.start("jn3")
+        pair.launch("nn2")
+        wait_for("its refusal", lambda: MISSED in pair.log("nn2"))
+        metric = f'hdfsd_journal_diverged{{journal="{NAMESERVICE}"}} 1'.encode()
+        wait_for("its metric", lambda: metric in metrics_of(pair, "jn3"))
+        pair.kill("nn1", "nn2")
+        pair.check_and_write("/last")
+        assert any(b"/lost0" in one.read_bytes() for one in pair.directory("jn3").rglob("edits_*"))
+
+
+def metrics_of(pair: NameNodePair, node: str) -> bytes:
+    with urlopen(f"http://{pair.at(node, 'http')}/metrics", timeout=60) as answer:
+        return bytes(answer.read())
 
 
 @pytest.mark.parametrize("has_image", [False, True])

@@ -58,6 +58,7 @@ METRICS: Mapping[str, str] = {
     "`hdfsd_journal_learning`": "journalnode-learning",
     "`hdfsd_journal_formatted`": "journalnode-unformatted",
     "`hdfsd_journal_failed`": "journalnode-damaged",
+    "`hdfsd_journal_diverged`": "journalnode-of-other-history",
     "`hdfsd_journal_divergent_segments`": "journals-differ",
     "`hdfsd_journal_last_promised_epoch`": "many-failovers",
     "`hdfsd_journal_sync_seconds`": "journal-disk-slow",

@@ -207,6 +207,13 @@ def test_an_empty_journalnode_beside_absent_ones_gets_no_advice_to_start_anew() 
     assert "namenode" not in found.remedy
 
 
+def test_a_diverged_journalnode_is_to_be_kept() -> None:
+    cluster = journalnode_says(HEALTHY, 2, Diverged=1, CurrentLagTxns=40, CurrentLagMillis=90_000)
+    (found,) = diagnose(cluster)
+    assert found.rule == "journalnode-of-other-history"
+    assert found.remedy.startswith("keep its directory")
+
+
 def test_a_journalnode_of_another_history_is_not_expected_to_catch_up() -> None:
     cluster = journalnode_says(of_eras(1, 1, 0), 2, CurrentLagTxns=40, CurrentLagMillis=90_000)
     assert rules_of(cluster) == {"journalnode-of-other-history"}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from copy import deepcopy
 from dataclasses import replace
 from typing import Any
 
@@ -17,6 +18,8 @@ from hdfsd.journal.state import Place
 from hdfsd.quorum import eras
 from hdfsd.quorum.journal import QuorumJournal
 from hdfsd.quorum.restore_point import RESTORED_EPOCH
+from hdfsd.quorum.seat_search import SeatSearch
+from hdfsd.quorum.seats import Seating
 from hdfsd.sim.journals import CURRENT_DIR
 from hdfsd.storage.journal_members import Membership
 from tests.support.edit_frames import frames
@@ -267,3 +270,34 @@ async def test_a_new_peer_is_asked_for_the_old_segments_too(quorum: Quorum) -> N
         ("1", 0),
         ("4", 0),
     }
+
+
+@pytest.mark.parametrize("doubt", ["", "the size is unknown"])
+@simulated
+async def test_peers_behind_a_name_count_only_if_their_number_is_certain(
+    quorum: Quorum, monkeypatch: pytest.MonkeyPatch, doubt: str
+) -> None:
+    async def search(*_: object) -> Seating:
+        return Seating(nodes("123"), nodes("123"), doubt)
+
+    await miss_segments(quorum)
+    monkeypatch.setattr(SeatSearch, "run", search)
+    quorum.address = replace(quorum.address, is_resolved=True)
+    await quorum.start("3", sync_enabled=True)
+    await pause(1)
+    assert quorum.finalized("3") == (b"" if doubt else frames(1, 8))
+
+
+@simulated
+async def test_a_peer_without_a_lineage_gives_nothing_after_an_overlap(quorum: Quorum) -> None:
+    await (await quorum.writer(3, 6, 9, 10)).close()
+    older = deepcopy(quorum.platter("3").root)
+    await quorum.resize("123")
+    await (await quorum.writer(4, 5)).close()
+    quorum.kill("3")
+    quorum.platter("3").root.entries = older.entries
+    del quorum.platter("3").directory(CURRENT_DIR).entries["hdfsd-lineage"]
+    await quorum.start("13", sync_enabled=True)
+    await pause(2)
+    assert quorum.hosted("1").sync_status.divergent
+    assert quorum.finalized("1") == frames(1, 4)

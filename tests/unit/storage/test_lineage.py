@@ -33,6 +33,13 @@ def marked(one: Lineage) -> Lineage:
         (of(A, B), of(A, OTHER_B), "epoch 2 had two writers"),
         (of(A, B), of(A, C), "epoch 3 did not know of epoch 2"),
         (of(A, Timeline(2, 22)), of(A, C), ""),
+        (of(A, B, txid=6), of(A, Timeline(2, 22), C), ""),
+        (of(A, B, txid=7), of(A, Timeline(2, 22)), ""),
+        (
+            of(A, B, txid=7),
+            of(A, Timeline(2, 22), C),
+            "epoch 3 did not know that epoch 2 had written",
+        ),
         (of(A, B, complete_from=2), of(A, C), ""),
         (of(A, B), of(A, C, complete_from=3), ""),
         (marked(of(A, B)), of(C, complete_from=3), "the histories have diverged before epoch 3"),
@@ -98,6 +105,7 @@ def test_damage_is_noticed(body: bytes) -> None:
     [
         (of(A, B, txid=6), of(A, OTHER_B, txid=9), None, None),
         (of(A, B, txid=7), of(A, OTHER_B, txid=7), OTHER_B, OTHER_B),
+        (of(A, B, txid=8), of(A, C, txid=8), A, A),
         (of(A, txid=80), of(A, B, txid=6), None, B),
         (of(A, txid=80), of(A, B, txid=8), B, B),
         (of(B, txid=80, complete_from=2), of(A, txid=3), None, A),

@@ -10,11 +10,7 @@ import logging
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from hdfsd.base.errors import (
-    HdfsdError,
-    QuorumLost,
-    StorageError,
-)
+from hdfsd.base.errors import HdfsdError, QuorumLost, StorageError
 from hdfsd.base.ids import TxId, era_of
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.namenode.background.image_saver import Images
@@ -29,11 +25,7 @@ from hdfsd.namenode.state import discarded_history
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.tasks import Tasks
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namenode.storage.reached_txid import (
-    describe_loss,
-    reached_txid,
-    ways_out,
-)
+from hdfsd.namenode.storage.reached_txid import describe_loss, reached_txid, ways_out
 from hdfsd.namenode.storage.way_back_marks import WayBackMarks
 from hdfsd.namespace.histories import history_of, ops_to_repeat
 from hdfsd.ports.clock import Clock
@@ -41,6 +33,7 @@ from hdfsd.ports.disk import Disk
 from hdfsd.ports.journal import JournalWriter
 from hdfsd.quorum.former_writer import FormerWriter
 from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
+from hdfsd.quorum.takeover import ShortRecovery
 from hdfsd.rpc.client import RpcClient
 from hdfsd.storage.lineage import Lineage
 from hdfsd.storage.name_version import written_layout
@@ -272,9 +265,7 @@ async def _recover(writer: JournalWriter, reached: TxId) -> TxId:
         writer.current.reached_txid = reached
     try:
         return await writer.recover()
-    except QuorumLost as error:
-        if f"has seen transaction {reached}" not in error.what:
-            raise
+    except ShortRecovery as error:
         advice = ways_out("the journal's end")
         what = f"{error.what}. Start the absent JournalNodes first. {advice}. The recovery failed"
         raise QuorumLost(what, error.reasons) from error

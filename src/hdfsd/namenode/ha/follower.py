@@ -9,10 +9,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
 
-from hdfsd.base.errors import (
-    HdfsdError,
-    NotBuilt,
-)
+from hdfsd.base.errors import HdfsdError, NotBuilt
 from hdfsd.base.ids import TxId
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog.ops import EditOp
@@ -28,9 +25,7 @@ from hdfsd.namenode.state.native_replay import replay_run
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.tasks import Tasks
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namenode.storage.reached_txid import (
-    describe_loss,
-)
+from hdfsd.namenode.storage.reached_txid import describe_loss
 from hdfsd.namenode.storage.way_back_marks import WayBackMarks
 from hdfsd.namenode.upgrade.rolling import RollingUpgrade
 from hdfsd.namespace.histories import CURE, OtherHistory, history_of

@@ -94,6 +94,16 @@ async def test_a_journal_that_a_writer_contradicts_also_refuses_hadoops(quorum: 
         assert "another history" in journal.health()[2].reason
 
 
+@simulated
+async def test_a_rollback_readmits_no_diverged_journal(quorum: Quorum) -> None:
+    await diverge(quorum)
+    await quorum.start("3")
+    journal = await quorum.writer(12, 15)
+    await journal.discard_segments(TxId(13))
+    journal = await quorum.writer(14)
+    assert [one.in_sync for one in journal.health()] == [True, True, False]
+
+
 async def outdate(quorum: Quorum) -> None:
     """Stops all journals, of which only the first has the acknowledged txids 4 to 9."""
     journal = await quorum.writer(3)
@@ -110,6 +120,24 @@ async def test_a_slow_witness_is_heard(quorum: Quorum) -> None:
     await outdate(quorum)
     await quorum.start("123")
     for method in "get_journal_state", "new_epoch", "prepare_recovery":
+        quorum.disturb("1", method, 0.4)
+    assert await quorum.journal().recover() == 9
+
+
+@simulated
+async def test_a_witness_is_heard_if_the_outdated_journal_answers_only_later(
+    quorum: Quorum,
+) -> None:
+    journal = await quorum.writer(3)
+    old = copy_disks(quorum, "2")["2"]
+    quorum.disturb("3", "journal")
+    await write(journal, 9)
+    await journal.close()
+    quorum.kill("2")
+    quorum.platter("2").root.entries = old.entries
+    await quorum.start("2")
+    quorum.disturb("2", "get_journal_state", 0.4)
+    for method in "new_epoch", "prepare_recovery":
         quorum.disturb("1", method, 0.4)
     assert await quorum.journal().recover() == 9
 
