@@ -233,6 +233,7 @@ test-packages: $(MOUNT) $(KUBERNETES)/bin/kube-apiserver
 	  faketime faketime "a test of clock skew" \
 	  zsh zsh "a test of its completion" \
 	  promtool prometheus "a test of the alert rules" \
+	  spin spin "the model of the quorum journal" gcc gcc "the model of the quorum journal" \
 	  chromium chromium "tests of web pages"
 
 test: $(VENV)/.quick
