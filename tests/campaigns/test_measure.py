@@ -44,5 +44,5 @@ def test_a_batch_module_must_not_miss_a_line(tmp_path: Path) -> None:
 
 
 def test_only_the_worlds_about_journals_are_left_out() -> None:
-    left_out = {"journal", "directory", "members", "majority", "names", "ways-back"}
+    left_out = {"journal", "directory", "members", "majority", "names", "old-copies", "ways-back"}
     assert sim.WORLDS.keys() ^ set(measure.WORLDS) == left_out

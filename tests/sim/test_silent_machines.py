@@ -101,6 +101,7 @@ def test_a_datanode_that_returns_gets_blocks_again() -> None:
         process.resume()
         stage.client.threads.sleep(11)
         stage.write("/with")
+        stage.client.threads.sleep(0.1)  # A file may be closed before its third replica's report.
         assert len(stage.located("/with").lastBlock.locs) == 3
 
     play(work)

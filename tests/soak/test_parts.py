@@ -41,10 +41,12 @@ def test_every_test_that_the_gate_leaves_out_is_in_a_part() -> None:
     marks = re.compile(rf"mark\.({left_out.replace(' or ', '|')})\b")
     # Helpers are included, because make would not find the tests that a helper marks.
     files = {*ROOT.glob("tests/**/*.py"), *ROOT.glob("bench/tests/**/*.py")}
-    for file in files - {ROOT / "tests/conftest.py"}:
+    for file in files - {ROOT / "tests/conftest.py", ROOT / "tests/soak/seeds.py"}:
         markers = set(marks.findall(text := file.read_text()))
         if re.search(r"\bfind_bug\(", text):
             markers.add("planted")
+        if re.search(r"\bsoak_after\(", text):
+            markers.add("soak")
         for marker in markers:
             assert {(marker, file), (marker, file.parent)} & selected
     for file in ROOT.glob("tests/apps/test_*.py"):
