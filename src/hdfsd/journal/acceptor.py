@@ -65,18 +65,8 @@ from hdfsd.journal.effects import (
 from hdfsd.journal.state import NO_EPOCH, Accepted, JournalState, Segment
 from hdfsd.quorum import eras
 from hdfsd.storage import upgrade_states as upgrade
-from hdfsd.storage.journal_members import (
-    OUTDATED,
-    lineage_in,
-    record_in,
-    size_in,
-    with_lineage,
-)
-from hdfsd.storage.lineage import (
-    UNKNOWN,
-    Lineage,
-    contradiction,
-)
+from hdfsd.storage.journal_members import OUTDATED, lineage_in, record_in, size_in, with_lineage
+from hdfsd.storage.lineage import UNKNOWN, Lineage, contradiction
 from hdfsd.wire.messages import Message, hdfs_server, qjournal
 from hdfsd.wire.storage_info import from_storage_message
 

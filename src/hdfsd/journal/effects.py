@@ -10,9 +10,7 @@ from dataclasses import dataclass
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import Epoch, StorageInfo, TxId
 from hdfsd.journal.state import NO_EPOCH, Accepted, Place, Segment
-from hdfsd.storage.lineage import (
-    Lineage,
-)
+from hdfsd.storage.lineage import Lineage
 from hdfsd.wire.messages import Message
 
 

@@ -23,10 +23,7 @@ from hdfsd.journal.effects import (
 from hdfsd.journal.state import NO_EPOCH, JournalState, Place, Segment
 from hdfsd.quorum import eras
 from hdfsd.storage import upgrade_states as upgrade
-from hdfsd.storage.lineage import (
-    Lineage,
-    contradiction,
-)
+from hdfsd.storage.lineage import Lineage, contradiction
 from hdfsd.wire.messages import Message, qjournal
 from hdfsd.wire.storage_info import from_storage_message
 

@@ -26,9 +26,7 @@ from hdfsd.storage.journal_members import (
     lineage_in,
     record_in,
 )
-from hdfsd.storage.lineage import (
-    UNKNOWN,
-)
+from hdfsd.storage.lineage import UNKNOWN
 from hdfsd.storage.long_lists import in_steps
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import Message, qjournal

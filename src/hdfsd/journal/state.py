@@ -8,10 +8,7 @@ from hdfsd.base.ids import INVALID_TXID, Epoch, StorageInfo, TxId
 from hdfsd.editlog.files import TXID_MAX
 from hdfsd.storage import upgrade_states as upgrade
 from hdfsd.storage.journal_members import Membership
-from hdfsd.storage.lineage import (
-    UNKNOWN,
-    Lineage,
-)
+from hdfsd.storage.lineage import UNKNOWN, Lineage
 
 NO_EPOCH = Epoch(0)
 

@@ -56,9 +56,7 @@ from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import AppendFile, Disk, DiskLock, ReadFile
 from hdfsd.ports.http import HttpClient
 from hdfsd.storage import upgrade_states as upgrade
-from hdfsd.storage.lineage import (
-    LINEAGE_FILE,
-)
+from hdfsd.storage.lineage import LINEAGE_FILE
 from hdfsd.storage.lineage_file import read_lineage, write_lineage
 from hdfsd.storage.long_lists import select
 from hdfsd.storage.small_files import check_header, read_healed

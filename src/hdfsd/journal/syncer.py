@@ -27,9 +27,7 @@ from hdfsd.journal.state import JournalState
 from hdfsd.quorum import eras, seats
 from hdfsd.quorum.seat_search import SeatSearch
 from hdfsd.quorum.tally import credible_committed, majority, outvoted
-from hdfsd.storage.lineage import (
-    contradiction,
-)
+from hdfsd.storage.lineage import contradiction
 
 log = logging.getLogger(__name__)
 

@@ -39,10 +39,7 @@ from hdfsd.storage.journal_members import (
     with_lineage,
     with_size,
 )
-from hdfsd.storage.lineage import (
-    UNKNOWN,
-    Lineage,
-)
+from hdfsd.storage.lineage import UNKNOWN, Lineage
 from hdfsd.transfer.probes import answers
 from hdfsd.wire.messages import Message, qjournal
 from hdfsd.wire.services import QJOURNAL_PROTOCOL

@@ -41,9 +41,7 @@ from hdfsd.storage.journal_members import (
     newest,
     with_size,
 )
-from hdfsd.storage.lineage import (
-    UNKNOWN,
-)
+from hdfsd.storage.lineage import UNKNOWN
 from hdfsd.wire.messages import Message, qjournal
 
 log = logging.getLogger(__name__)

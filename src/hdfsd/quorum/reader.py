@@ -32,9 +32,7 @@ from hdfsd.quorum.durable_edits import RemoteSegment, Source
 from hdfsd.quorum.fetch import ComparedStreams, SegmentStream
 from hdfsd.quorum.manifests import LAST_ANSWERS_MS, SILENT_MS, newest_txid, read_manifests
 from hdfsd.quorum.tally import Tally, VoteResult
-from hdfsd.storage.lineage import (
-    UNKNOWN,
-)
+from hdfsd.storage.lineage import UNKNOWN
 from hdfsd.wire.messages import qjournal
 
 log = logging.getLogger(__name__)

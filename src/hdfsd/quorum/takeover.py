@@ -25,13 +25,8 @@ from hdfsd.quorum.former_writer import former_writer
 from hdfsd.quorum.manifests import LAST_ANSWERS_MS, newest_txid, read_all_manifests
 from hdfsd.quorum.restore_point import RESTORED_EPOCH, strays
 from hdfsd.quorum.tally import Tally, VoteResult
-from hdfsd.storage.journal_members import (
-    attach,
-)
-from hdfsd.storage.lineage import (
-    TOKEN_LIMIT,
-    Timeline,
-)
+from hdfsd.storage.journal_members import attach
+from hdfsd.storage.lineage import TOKEN_LIMIT, Timeline
 from hdfsd.wire.messages import qjournal
 from hdfsd.wire.storage_info import namespace_message
 

@@ -9,12 +9,7 @@ from typing import Generic, TypeVar
 
 from hdfsd.base.ids import NodeId, TxId
 from hdfsd.quorum import eras
-from hdfsd.storage.lineage import (
-    UNKNOWN,
-    Lineage,
-    diverged,
-    newest_lineage,
-)
+from hdfsd.storage.lineage import UNKNOWN, Lineage, diverged, newest_lineage
 
 T = TypeVar("T")
 

@@ -29,9 +29,7 @@ from hdfsd.quorum.takeover import RETRY_S
 from hdfsd.quorum.writer_state import PendingBatch, WriterState
 from hdfsd.rpc.client import Waiter
 from hdfsd.storage.journal_members import Membership, attach
-from hdfsd.storage.lineage import (
-    UNKNOWN,
-)
+from hdfsd.storage.lineage import UNKNOWN
 from hdfsd.wire.messages import qjournal
 from hdfsd.wire.storage_info import namespace_message
 

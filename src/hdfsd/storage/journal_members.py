@@ -13,11 +13,7 @@ from google.protobuf.unknown_fields import UnknownFieldSet
 from hdfsd.base.errors import CorruptData, IllegalArgument
 from hdfsd.base.ids import Address, Epoch, StorageInfo
 from hdfsd.config.nameservices import JOURNAL_SIZE_MAX
-from hdfsd.storage.lineage import (
-    UNKNOWN,
-    Lineage,
-    parse_lineage,
-)
+from hdfsd.storage.lineage import UNKNOWN, Lineage, parse_lineage
 from hdfsd.wire.framing import delimited
 from hdfsd.wire.messages import Message
 

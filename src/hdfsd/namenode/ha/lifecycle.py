@@ -16,13 +16,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 
-from hdfsd.base.errors import (
-    HdfsdError,
-    NotBuilt,
-    QuorumLost,
-    ServiceFailed,
-    ensure,
-)
+from hdfsd.base.errors import HdfsdError, NotBuilt, QuorumLost, ServiceFailed, ensure
 from hdfsd.base.ids import TxId
 from hdfsd.base.priorities import Priority
 from hdfsd.config.settings.namenode import NameNodeSettings
@@ -46,9 +40,7 @@ from hdfsd.namenode.storage.hanging_directories import watch_for_hangs
 from hdfsd.namenode.storage.image_check import checker
 from hdfsd.namenode.storage.image_lineage import load_lineage
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namenode.storage.reached_txid import (
-    SeenTxid,
-)
+from hdfsd.namenode.storage.reached_txid import SeenTxid
 from hdfsd.namenode.storage.way_back_marks import WayBackMarks
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
 from hdfsd.namenode.upgrade.rolling import RollingUpgrade
