@@ -86,7 +86,7 @@ export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 .PHONY: help setup lint lint-rust check test test-rest test-all test-packages \
   test-sim test-planted test-python test-python-cluster test-conda \
   test-soak test-soak-parts soak sim sim-part sim-blocks sim-pipelines sim-journal sim-quiet sim-members sim-machines sim-pairs sim-remember fuzz chaos histories interop interop-setup apps \
-  campaigns campaign-coverage mutants soak-setup \
+  campaigns campaign-coverage mutants soak-setup interop-programs \
   compiled test-compiled wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs site \
   bench-outages bench-repairs bench-failover bench-lock-outages bench-checkpoint bench-journal-kinds \
   bench-observers bench-shell bench-soak bench-datanode-start bench-datanode-memory dense-packages lock clean
@@ -327,8 +327,10 @@ chaos: $(READY) $(HADOOP)/lib/classes.jsa $(PORCUPINE)
 	  CUTS=$(CUTS) MOMENTS=$(MOMENTS) FILE_SYSTEM=$(FILE_SYSTEM) \
 	  $(PYTEST) -n 0 -m chaos --log-cli-level=INFO tests/chaos
 
-interop-setup: $(READY) $(MOUNT) $(HADOOP)/lib/classes.jsa $(HADOOP)/bookkeeper/.complete $(HADOOP)/clients/.ready \
-  $(LIBHADOOP) $(PORCUPINE) $(HADOOP)/.junit $(firstword $(OLD_JARS)) $(JAVA8)
+interop-programs: $(HADOOP)/lib/.complete $(HADOOP)/bookkeeper/.complete $(HADOOP)/clients/.ready \
+  $(PORCUPINE) $(HADOOP)/.junit $(firstword $(OLD_JARS)) $(JAVA8)
+
+interop-setup: $(READY) $(MOUNT) interop-programs $(HADOOP)/lib/classes.jsa $(LIBHADOOP)
 	@scripts/need java default-jre-headless "Apache Hadoop" ss iproute2 "tests of calls in flight" \
 	  /usr/sbin/nft nftables "tests of published ports" socat socat "tests of published ports" \
 	  /usr/share/zookeeper/bin/zkServer.sh zookeeper "the test of a lost machine" \

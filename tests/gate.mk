@@ -14,7 +14,7 @@ gate_tests = @$(PYTEST) -q -m "$(IN_GATE) and not sim" $(filter-out $(QUICK_FILE
 
 gate-tests: gate/clusters test gate/unit gate/other test-python-cluster
 
-gate-computations: test-sim lint lint-rust sim sim-blocks sim-journal
+gate-computations: test-sim lint sim sim-blocks sim-journal
 
 # Tests of clusters often wait, so this job has more workers than there are processors.
 gate/clusters:

@@ -18,6 +18,7 @@ from tests.sim.bug_search import FindBug
 pytestmark = pytest.mark.sim
 
 
+@pytest.mark.soak
 def test_seeds_hold() -> None:
     for seed in range(8):
         run.run_seed("calls", seed)

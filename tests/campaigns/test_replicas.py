@@ -18,6 +18,7 @@ pytestmark = pytest.mark.sim
 SEEDS_PER_TEST = 18
 
 
+@pytest.mark.soak
 def test_seeds_pass() -> None:
     seeds = range(SEEDS_PER_TEST)
     assert not [failure for seed in seeds if (failure := failure_of("replicas", seed))]

@@ -217,6 +217,7 @@ def test_a_planted_bug_of_deferred_deletions_is_found(
     find_bug(plant, partial(run_seed, only=("maintenance",), trees=True), range(300), found)
 
 
+@pytest.mark.soak
 def test_replicas_move_in_a_cluster_with_block_tokens() -> None:
     run = partial(run_seed, only=("full report",), tokens=True, racks=True)
     must_reach(run, range(100), "moves")

@@ -16,6 +16,7 @@ from tests.sim.test_member_seeds import skip_the_joint_state, switch_without_the
 pytestmark = pytest.mark.sim
 
 
+@pytest.mark.soak
 def test_changes_are_finished_and_interrupted_by_failovers() -> None:
     """The first three seeds have every outcome, unless a change of the code has shifted them."""
     counts: Counter[str] = Counter()

@@ -18,6 +18,7 @@ from tests.sim.bug_search import FindBug
 pytestmark = pytest.mark.sim
 
 
+@pytest.mark.soak
 def test_fresh_seeds() -> None:
     results = [run_seed(seed) for seed in range(200_000, 200_200)]
     assert {result.seed: result.failure for result in results if result.failure} == {}

@@ -26,6 +26,7 @@ def test_the_change_has_calls_of_every_kind_on_every_journalnode() -> None:
             assert result.calls[journal, kind] > 5
 
 
+@pytest.mark.soak
 def test_some_calls_and_pairs() -> None:
     assert not failures([(point,) for point in singles()[::29]])
     assert not failures(list(islice(pairs(), 0, None, 40_009)))

@@ -69,6 +69,7 @@ def test_units_survive_failovers_decommission_and_moves_during_their_reconstruct
     must_reach(run, range(100), "rebuilt units", "copied units", "moves", "reads")
 
 
+@pytest.mark.soak
 def test_a_leftover_copy_is_not_spoiled_in_place_of_the_unit_beside_it(monkeypatch):
     """The fault reports the DataNode, so the NameNode would give up the good copy there."""
     met, offered = [], []

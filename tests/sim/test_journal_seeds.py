@@ -35,6 +35,7 @@ def test_every_fault_has_its_act() -> None:
     assert set(JournalRun(SimWorld("1"), draw(SimDice("1")), SimDice("1")).injectors) == set(FAULTS)
 
 
+@pytest.mark.soak
 def test_seeds_write_and_recover() -> None:
     results = [run_seed(seed) for seed in range(30)]
     assert sum(result.counts["transactions"] for result in results) > 100

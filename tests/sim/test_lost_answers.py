@@ -169,6 +169,7 @@ def killed_at(place: int, search: Search) -> Trap:
     [Search.IN_TURN, pytest.param(Search.HEDGED, marks=pytest.mark.soak)],
     ids=lambda s: s.name,
 )
+@pytest.mark.soak
 def test_a_kill_in_front_of_each_message(search: Search) -> None:
     executed = 0
     for place in range(1, PLACES_MAX):

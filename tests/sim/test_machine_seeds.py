@@ -26,6 +26,7 @@ WITH_PACKET_LOSS = range(4, 600, 6)
 
 
 @pytest.mark.parametrize("first", soak_after([0, 1], 1), ids=["one fault at a time", "all faults"])
+@pytest.mark.soak
 def test_seeds_hold_and_locks_are_seized(first: int) -> None:
     seized = 0
     for seed in range(first, 200, 2):

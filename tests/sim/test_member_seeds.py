@@ -19,6 +19,7 @@ from tests.sim.bug_search import FindBug
 pytestmark = pytest.mark.sim
 
 
+@pytest.mark.soak
 def test_changes_are_finished_interrupted_resumed_and_undone() -> None:
     counts: Counter[str] = Counter()
     for seed in range(16):

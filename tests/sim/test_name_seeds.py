@@ -20,6 +20,7 @@ from tests.sim.bug_search import FindBug
 pytestmark = pytest.mark.sim
 
 
+@pytest.mark.soak
 def test_wrong_answers_and_new_addresses_lose_nothing() -> None:
     counts: Counter[str] = Counter()
     for seed in range(8):

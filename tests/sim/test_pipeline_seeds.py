@@ -64,6 +64,7 @@ def test_a_planted_bug_is_found(
 
 
 @pytest.mark.parametrize(("fault", "degraded"), [(PAUSE, False), (CUT, False), (KILL, True)])
+@pytest.mark.soak
 def test_writers_go_on_with_two_machines(fault: str, degraded: bool) -> None:
     result = run_seed(0, only=(fault,), degraded=degraded)
     assert not result.failure

@@ -20,6 +20,7 @@ def make_site(checkout: Path, site: Path) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, cwd=checkout, capture_output=True, text=True, check=False)
 
 
+@pytest.mark.soak
 def test_the_site_has_navigation_and_an_index_for_search(tmp_path: Path) -> None:
     made = make_site(ROOT, tmp_path)
     assert made.returncode == 0, made.stderr

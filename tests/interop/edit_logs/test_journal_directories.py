@@ -207,6 +207,7 @@ def openers(
         nodes.close()
 
 
+@pytest.mark.soak
 def test_a_torn_end_is_cut_off_where_hadoop_keeps_it(openers: JournalNodes) -> None:
     theirs, ours = (carried_on(openers, kind, "torn") for kind in (HADOOP, HDFSD))
     whole = header() + frames_of("a", 1, 10)

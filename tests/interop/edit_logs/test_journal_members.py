@@ -7,7 +7,7 @@ import pytest
 from tests.interop.hadoop import HADOOP, HDFSD, NAMESERVICE, Hadoop
 from tests.support.real.journal_members import FIRST, SPARE, ChangingCluster
 
-pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.soak, pytest.mark.interop, pytest.mark.timeout(600)]
 
 
 def test_outdated_namenodes_follow_a_set_that_is_replaced(hadoop: Hadoop) -> None:
@@ -38,7 +38,6 @@ def test_outdated_namenodes_follow_a_set_that_is_replaced(hadoop: Hadoop) -> Non
     cluster.hdfsd("dfs", "-mkdir", "/before/x", "/after/x")
 
 
-@pytest.mark.soak
 def test_hadoop_prevents_a_change_and_uses_its_result(hadoop: Hadoop) -> None:
     cluster = ChangingCluster(hadoop)
     cluster.kind_of |= {"nn2": HADOOP, "jn2": HADOOP}

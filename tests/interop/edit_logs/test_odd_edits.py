@@ -17,7 +17,7 @@ from tests.interop.snapshot_side import Marks, Side
 from tests.support.odd_edits import SKIPPED_BY_HADOOP, TREE, logged_in
 from tests.support.real.commands import output_of, run_hdfsd
 
-pytestmark = [pytest.mark.interop, pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.soak, pytest.mark.interop, pytest.mark.slow, pytest.mark.timeout(600)]
 
 SPELLINGS = (
     "/{top}//",
@@ -81,7 +81,7 @@ def state_of(cluster: Cluster) -> list[str]:
     return tree_of(cluster) + found
 
 
-@pytest.mark.parametrize("role", ["Standby", pytest.param("Observer", marks=pytest.mark.soak)])
+@pytest.mark.parametrize("role", ["Standby", "Observer"])
 def test_our_namenode_follows_hadoops(hadoop: Hadoop, role: str) -> None:
     with MixedCluster(hadoop, all_of(HDFSD) | {"nn1": HADOOP}, SETTINGS) as cluster:
         cluster.create()
@@ -101,7 +101,6 @@ def test_our_namenode_follows_hadoops(hadoop: Hadoop, role: str) -> None:
         assert state_of(cluster) == expected
 
 
-@pytest.mark.soak
 def test_other_readers_of_edits(hadoop: Hadoop, tmp_path: Path) -> None:
     kinds = {"nn": HADOOP, "dn": HDFSD, "secondary": HDFSD}
     with SingleCluster(hadoop, kinds, SETTINGS) as cluster:
@@ -117,7 +116,6 @@ def test_other_readers_of_edits(hadoop: Hadoop, tmp_path: Path) -> None:
         assert xml.read_text() == cluster.shell.xml_of("oev", edits)
 
 
-@pytest.mark.soak
 def test_both_skip_the_same_edits(hadoop: Hadoop, tmp_path: Path) -> None:
     with SingleCluster(hadoop, {"nn": HDFSD}) as cluster:
         cluster.prepare("nn", "-format", *UNATTENDED)

@@ -90,6 +90,7 @@ def test_hadoop_fails_the_call_whose_edit_it_cannot_replay(hadoop: Hadoop) -> No
         assert FAILURE in cluster.run("nn", kind=HADOOP).stderr.decode()
 
 
+@pytest.mark.soak
 def test_without_ha(hadoop: Hadoop) -> None:
     with SingleCluster(hadoop, dict.fromkeys(("nn", "dn"), HDFSD)) as cluster:
         cluster.create()

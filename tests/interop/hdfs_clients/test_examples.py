@@ -63,6 +63,7 @@ def passed_in_each_module(output: str) -> list[int]:
     return [*map(int, totals)]
 
 
+@pytest.mark.soak
 def test_the_pytest_example(checkout: Path) -> None:
     assert "1 passed" in run(checkout / "examples/pytest", sys.executable, "-m", "pytest")
 

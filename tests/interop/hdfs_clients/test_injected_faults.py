@@ -11,7 +11,7 @@ from hdfsd.testing import Cluster
 from tests.interop.hadoop import Hadoop
 from tests.interop.java_shell import JavaShell
 
-pytestmark = pytest.mark.interop
+pytestmark = [pytest.mark.interop, pytest.mark.soak]
 
 
 def test_the_client_reports_errors_and_survives_what_it_can(

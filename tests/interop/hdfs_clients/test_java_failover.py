@@ -16,7 +16,7 @@ from tests.interop.java_writer import JavaWriter
 from tests.support.waiting import wait_for
 from tests.system.witnesses import full_reports
 
-pytestmark = [pytest.mark.interop, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.soak, pytest.mark.interop, pytest.mark.timeout(300)]
 
 KILLS = 3
 FILES_BETWEEN = 60
@@ -40,7 +40,6 @@ def kill_active(cluster: Any) -> None:
     )
 
 
-@pytest.mark.soak
 def test_three_kills_without_an_error(hadoop: Hadoop, cluster: Any) -> None:
     writer = JavaWriter(hadoop, cluster.conf_dir)
     for _ in range(KILLS):

@@ -12,7 +12,7 @@ from tests.interop.hadoop import Hadoop
 from tests.support.real.datanode_restarts import DATANODES, restart
 from tests.support.waiting import wait_for
 
-pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.soak, pytest.mark.interop, pytest.mark.timeout(600)]
 
 Java = Callable[[str], str]
 
@@ -42,7 +42,7 @@ def java(cluster: Any, module_hadoop: Hadoop) -> Java:
 @pytest.mark.parametrize(
     ("is_remote", "number", "replications"),
     [
-        pytest.param(False, None, (1, 3), marks=pytest.mark.soak),
+        (False, None, (1, 3)),
         (True, None, (3,)),
         (False, signal.SIGTERM, (3,)),
     ],

@@ -19,7 +19,7 @@ from tests.system.remote_clients import (
     start_cluster,
 )
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("network_namespaces")]
+pytestmark = [pytest.mark.soak, pytest.mark.interop, pytest.mark.usefixtures("network_namespaces")]
 
 
 @pytest.fixture
@@ -44,7 +44,6 @@ def test_site_files_of_an_odd_directory_inside_and_through_nat(
     assert output_on(machines, "container", *cat) == "content"
 
 
-@pytest.mark.soak
 def test_a_plain_url_through_ports_that_are_published_on_localhost(
     hadoop: Hadoop, machines: Machines, tmp_path: Path
 ) -> None:

@@ -25,7 +25,7 @@ from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop, NewHadoop
 from tests.support.real.units import check_stored_units, stored_units
 
-pytestmark = [pytest.mark.interop, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.soak, pytest.mark.interop, pytest.mark.timeout(900)]
 
 CELL = 4096
 SMALL = Layout("rs", 3, 2, CELL)
@@ -122,8 +122,8 @@ class Striping(MixedCluster):
     scope="module",
     params=[
         pytest.param((HDFSD, 1, 5), id="ours"),
-        pytest.param((HDFSD, 2, 14), id="ours-14", marks=pytest.mark.soak),
-        pytest.param((HADOOP, 2, 5), id="hadoop", marks=pytest.mark.soak),
+        pytest.param((HDFSD, 2, 14), id="ours-14"),
+        pytest.param((HADOOP, 2, 5), id="hadoop"),
     ],
 )
 def cluster(request: pytest.FixtureRequest, new_hadoop: NewHadoop) -> Iterator[Striping]:
@@ -174,7 +174,6 @@ def test_a_file_that_ends_within_a_cell_of_its_second_group(cluster: Striping) -
     lose_units(cluster, SMALL, HADOOP, "first")
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize("layout", SCHEMAS, ids=lambda layout: layout.name)
 def test_lengths_around_each_boundary(cluster: Striping, layout: Layout) -> None:
     prepare(cluster, layout)
@@ -183,7 +182,6 @@ def test_lengths_around_each_boundary(cluster: Striping, layout: Layout) -> None
         exchange(cluster, layout, length)
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize("layout", SCHEMAS, ids=lambda layout: layout.name)
 def test_each_number_of_missing_units(cluster: Striping, layout: Layout) -> None:
     prepare(cluster, layout)
@@ -191,7 +189,6 @@ def test_each_number_of_missing_units(cluster: Striping, layout: Layout) -> None
         lose_units(cluster, layout, kind, kind)
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize("layout", BUILT_IN.values(), ids=lambda layout: layout.name)
 def test_built_in_policies(cluster: Striping, layout: Layout) -> None:
     prepare(cluster, layout)
@@ -199,7 +196,6 @@ def test_built_in_policies(cluster: Striping, layout: Layout) -> None:
     lose_units(cluster, layout, HDFSD, "losing")
 
 
-@pytest.mark.soak
 def test_commands_answer_alike(cluster: Striping) -> None:
     top = f"{cluster.directory_with(SMALL)}/commands"
     cluster.ours.must("dfs", "-mkdir", top)
@@ -225,7 +221,6 @@ def test_commands_answer_alike(cluster: Striping) -> None:
     assert cluster.same("debug", "verifyEC", "-file", f"{top}/empty")[0] == 0
 
 
-@pytest.mark.soak
 def test_short_groups_within_a_file_and_a_snapshot_that_ends_before_them(cluster: Striping) -> None:
     top = f"{cluster.directory_with(SMALL)}/parts"
     cluster.ours.must("dfs", "-mkdir", top)
@@ -247,7 +242,6 @@ def test_short_groups_within_a_file_and_a_snapshot_that_ends_before_them(cluster
     assert cluster.same("dfs", "-tail", path)[0] == 0
 
 
-@pytest.mark.soak
 def test_a_directory_that_ends_the_inheritance(cluster: Striping) -> None:
     top = f"{cluster.directory_with(SMALL)}/replicated"
     cluster.ours.must("dfs", "-mkdir", top)
@@ -291,7 +285,6 @@ def test_a_corrupt_unit_is_reported(cluster: Striping) -> None:
     assert "under-erasure-coded" in cluster.same("debug", "verifyEC", "-file", path)[2]
 
 
-@pytest.mark.soak
 def test_two_datanodes_die_during_our_write(cluster: Striping) -> None:
     """A failover comes between the two, if possible. This test comes last, because its
     DataNodes stay dead."""

@@ -31,7 +31,7 @@ from tests.interop.java_shell import JavaShell
 from tests.interop.snapshot_side import Marks, Side
 from tests.support.random_snapshots import Walk
 
-pytestmark = [pytest.mark.interop, pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.soak, pytest.mark.interop, pytest.mark.slow, pytest.mark.timeout(900)]
 
 TXID = TxId(1000)
 SCRIPT = """

@@ -18,7 +18,7 @@ from tests.interop.hadoop import HADOOP, HDFSD, NAMESERVICE, Hadoop, NewHadoop
 from tests.support.real.files import files_in
 from tests.support.waiting import wait_for
 
-pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.soak, pytest.mark.interop, pytest.mark.timeout(600)]
 
 DATANODES = 4
 BLOCK_BYTES = 1 << 20
@@ -183,7 +183,6 @@ def test_write_goes_on_when_a_node_of_the_pipeline_dies(world: World) -> None:
     assert world.get("/killed") == data
 
 
-@pytest.mark.soak
 def test_lost_replicas_are_copied_by_order_of_the_namenode(world: World) -> None:
     world.put("/copied", noise(2_500_000, seed=3))
     world.wait_healthy()
@@ -210,7 +209,6 @@ def test_abandoned_file_is_recovered(world: World) -> None:
     assert found
 
 
-@pytest.mark.soak
 def test_corrupt_replica_is_noticed_and_replaced(world: World) -> None:
     data = noise(700_000, seed=4)
     world.put("/corrupted", data)
@@ -233,7 +231,6 @@ def _read_everywhere(world: World, data: bytes, path: Path) -> bool:
         return True  # The corrupt replica is deleted; its replacement has another path.
 
 
-@pytest.mark.soak
 def test_either_datanode_opens_the_directory_of_the_other(world: World) -> None:
     data = noise(2_000_000, seed=5)
     world.put("/ours", data)
@@ -283,7 +280,6 @@ def _compare_capacities(world: World) -> None:
     wait_for("every node has sent the same capacity", are_equal, details=capacities)
 
 
-@pytest.mark.soak
 def test_a_failed_volume_is_counted_and_its_blocks_are_copied(world: World) -> None:
     volumes = [world.root / "data/dn0", world.root / "data/second"]
     world.stop("dn0")
@@ -314,7 +310,6 @@ def test_a_failed_volume_is_counted_and_its_blocks_are_copied(world: World) -> N
     world.start_datanodes(HDFSD, 0)
 
 
-@pytest.mark.soak
 def test_the_new_active_namenode_is_obeyed(world: World) -> None:
     data = noise(500_000, seed=6)
     world.put("/failover", data)
@@ -333,7 +328,6 @@ def test_the_new_active_namenode_is_obeyed(world: World) -> None:
     )
 
 
-@pytest.mark.soak
 def test_a_rolled_back_rolling_upgrade_brings_every_block_back(world: World) -> None:
     """This test is the last: it changes each DataNode's implementation and leaves one NameNode."""
     files = {f"/upgraded{seed}": noise(1_500_000, seed) for seed in range(6)}

@@ -19,7 +19,7 @@ from tests.interop.hadoop import HADOOP, HDFSD, Daemons, Hadoop, NewHadoop
 from tests.interop.java_shell import JavaShell
 from tests.support.waiting import wait_for
 
-pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.soak, pytest.mark.interop, pytest.mark.timeout(600)]
 
 NAMENODES = {"a": "nn1", "b": "nn2"}
 DATA = {"a": random.Random(1).randbytes(300_000), "b": random.Random(2).randbytes(100_000)}
@@ -95,7 +95,6 @@ def federation(new_hadoop: NewHadoop) -> Iterator[Federation]:
         yield made
 
 
-@pytest.mark.soak
 def test_equal_block_ids_stay_apart(federation: Federation) -> None:
     assert len(list(federation.directory("dn1").rglob("blk_1073741825"))) == 2
     federation.assert_intact("/f", "a", "b")
@@ -112,7 +111,6 @@ def test_equal_block_ids_stay_apart(federation: Federation) -> None:
     wait_for("each pool's own usage beside the total", has_usage)
 
 
-@pytest.mark.soak
 def test_hadoops_datanode_opens_the_directory_and_back(federation: Federation) -> None:
     for kind in (HADOOP, HDFSD):
         federation.stop("dn1")

@@ -20,7 +20,7 @@ from tests.interop.namespace_work import little_work, look, prepare_local, work
 from tests.support.waiting import wait_for
 from tests.system.tls_page import make_certificates
 
-pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.soak, pytest.mark.interop, pytest.mark.timeout(600)]
 
 SETTINGS = {
     "dfs.block.access.token.enable": "true",
@@ -76,7 +76,6 @@ def test_hadoops_client_uses_webhdfs_with_tls(cluster: MixedCluster) -> None:
     cluster.shell.must("dfs", "-rm", "-r", "-skipTrash", "/by web")
 
 
-@pytest.mark.soak
 def test_back_and_forth(cluster: MixedCluster) -> None:
     shell = cluster.shell
     for turn, write in enumerate((work, little_work)):
@@ -101,7 +100,6 @@ def test_the_standby_checkpoints_to_the_active(
     wait_for(f"an image of {standby} on {active}", both_have_a_new_one)
 
 
-@pytest.mark.soak
 def test_ours_is_bootstrapped_from_hadoops(cluster: MixedCluster) -> None:
     """nn1 loses all its files."""
     cluster.activate("nn2")

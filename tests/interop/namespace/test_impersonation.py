@@ -165,6 +165,7 @@ def test_webhdfs(servers: tuple[Server, Server], query: str) -> None:
     assert ours == theirs
 
 
+@pytest.mark.soak
 def test_java_clients_for_others(shells: tuple[JavaShell, JavaShell]) -> None:
     for user in ("joe by etl", "joe by bob", "joe"):
         theirs, ours = (shell.run("dfs", "-ls", "/none", user=user) for shell in shells)
@@ -191,6 +192,7 @@ def test_new_rules(servers: tuple[Server, Server], shells: tuple[JavaShell, Java
         {"HADOOP_USER_NAME": "alice", "HADOOP_PROXY_USER": "alice"},
     ],
 )
+@pytest.mark.soak
 def test_clients_that_act_for_nobody_else(
     servers: tuple[Server, Server],
     hadoop: Hadoop,

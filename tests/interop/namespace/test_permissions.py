@@ -389,6 +389,7 @@ def test_the_same_answers(servers: tuple[Path, Path, bool]) -> None:
     assert refused["AccessControlException"] > (1000 if enabled else 100)
 
 
+@pytest.mark.soak
 def test_reads_of_snapshots(servers: tuple[Path, Path, bool]) -> None:
     theirs, ours, _ = servers
     assert_same(asyncio.run(snapshot_table(ours)), asyncio.run(snapshot_table(theirs)))

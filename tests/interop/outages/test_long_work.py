@@ -17,7 +17,7 @@ from tests.interop.outages import slow_namenode
 from tests.interop.security.secure_cluster import SecureCluster, superuser_variables
 from tests.support.real.commands import output_of
 
-pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.soak, pytest.mark.interop, pytest.mark.timeout(600)]
 
 KINDS = dict.fromkeys(("jn0", "nn1", "nn2"), HDFSD)
 FAIR = "org.apache.hadoop.ipc.FairCallQueue"
@@ -76,7 +76,6 @@ def test_a_long_save_succeeds_although_dfsadmin_does_not_retry(cluster: MixedClu
     assert_saves(cluster)
 
 
-@pytest.mark.soak
 def test_a_save_that_fails_late_fails_in_both_clients(cluster: MixedCluster) -> None:
     (full := Path(cluster.root, slow_namenode.FULL_DISK)).touch()
     words = "dfsadmin", "-saveNamespace"
@@ -89,7 +88,7 @@ def test_a_save_that_fails_late_fails_in_both_clients(cluster: MixedCluster) -> 
     assert f"can't show why: {slow_namenode.NO_SPACE}" in cluster.log("nn1")
 
 
-@pytest.mark.parametrize("queue", [None, pytest.param(FAIR, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("queue", [None, FAIR])
 def test_every_call_succeeds_under_overload(cluster: MixedCluster, queue: str | None) -> None:
     if queue is not None:
         cluster.own_settings["nn1"][f"ipc.{cluster.ports['nn1']['rpc']}.callqueue.impl"] = queue
@@ -98,7 +97,6 @@ def test_every_call_succeeds_under_overload(cluster: MixedCluster, queue: str | 
     output_of(cluster.hadoop.run(cluster.conf, "Crowd", str(CROWD), "1", "blockSize", "/file"))
 
 
-@pytest.mark.soak
 def test_hadoops_datanode_waits_for_its_long_report(new_hadoop: NewHadoop) -> None:
     with MixedCluster(new_hadoop(), KINDS | {"dn0": HADOOP}, RECOMMENDED) as cluster:
         cluster.create()
@@ -116,7 +114,6 @@ def test_hadoops_datanode_waits_for_its_long_report(new_hadoop: NewHadoop) -> No
         assert "SocketTimeoutException" not in cluster.log("dn0")[logged:]
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize("protection", ["integrity", "privacy"])
 def test_long_work_succeeds_on_a_protected_connection(
     new_hadoop: NewHadoop, realm: Realm, monkeypatch: pytest.MonkeyPatch, protection: str

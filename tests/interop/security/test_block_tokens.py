@@ -12,7 +12,7 @@ from tests.interop.hadoop import HADOOP, HDFSD, NAMESERVICE, NewHadoop
 from tests.support.real.files import files_in
 from tests.support.waiting import wait_for
 
-pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.soak, pytest.mark.interop, pytest.mark.timeout(600)]
 
 KINDS = {"jn0": HDFSD, "nn1": HDFSD, "nn2": HDFSD, "dn0": HADOOP, "dn1": HDFSD}
 DATA = bytes(range(256)) * 20
@@ -46,7 +46,6 @@ def cluster(new_hadoop: NewHadoop) -> Iterator[MixedCluster]:
 
 
 @pytest.mark.parametrize("namenode", ["nn1", "nn2"])
-@pytest.mark.soak
 def test_every_client_writes_to_both_datanodes_and_reads(
     cluster: MixedCluster, namenode: str
 ) -> None:

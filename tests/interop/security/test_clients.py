@@ -90,6 +90,7 @@ def test_clients_work_through_a_failover(cluster: Cluster, hadoop: Hadoop) -> No
 
 
 @pytest.mark.parametrize("cluster", [("privacy", {})], ids=["privacy"], indirect=True)
+@pytest.mark.soak
 def test_the_refusal_of_the_go_client_names_the_key(cluster: Cluster, hadoop: Hadoop) -> None:
     client = OtherClient("go", hadoop, cluster.user("alice").env)
     answer = client.ask("connect")

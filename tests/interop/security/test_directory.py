@@ -51,6 +51,7 @@ async def our_groups(keys: Mapping[str, str]) -> list[set[str]] | None:
     return [set(await groups.of(user)) for user in ASKED]
 
 
+@pytest.mark.soak
 def test_both_find_the_same_groups(ldap: Directory, hadoop: Hadoop, tmp_path: Path) -> None:
     forms = [changes for changes, _ in MAPPINGS.values()]
     forms += [*working_forms(ldap.url, f"ldap://{HOST}:{free_ports(1)[0]}"), *ONLY_HERE, *REFUSED]
@@ -102,6 +103,7 @@ def our_answer(keys: Mapping[str, str], port: int, headers: Mapping[str, str]) -
     return reply.status, reply.headers.get("Location", user)
 
 
+@pytest.mark.soak
 def test_both_let_the_same_users_log_in(
     ldap: Directory, realm: Realm, hadoop: Hadoop, tmp_path: Path
 ) -> None:

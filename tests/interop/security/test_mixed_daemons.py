@@ -134,6 +134,7 @@ def test_datanodes_accept_the_tokens_that_the_other_signs(
 
 
 @both_clients
+@pytest.mark.soak
 def test_webhdfs(cluster: SecureCluster, active: str, client: str) -> None:
     """The redirects lead to either DataNode, which calls the NameNode with a delegation token."""
     shell = cluster.shell_of(client)
@@ -154,6 +155,7 @@ def test_our_administration_commands(cluster: SecureCluster, active: str) -> Non
     assert "Permission denied: user=bob" in refused[1]
 
 
+@pytest.mark.soak
 def test_our_diagnosis_reaches_every_daemon(cluster: SecureCluster) -> None:
     """Only a NameNode's principal may call the JournalNodes."""
     ticket = cluster.realm.kinit("nn/localhost")

@@ -107,6 +107,7 @@ def check_pair(java: Java, first: Server, second: Server, restart: Callable[[], 
         assert "unknown token" in java("renew", server.uri)
 
 
+@pytest.mark.soak
 def test_two_kms_servers(java: Java, secure: MiniCluster, quorum: str, tmp_path: Path) -> None:
     def restart() -> None:
         for kms in (one, two):

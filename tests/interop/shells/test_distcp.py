@@ -21,15 +21,13 @@ from tests.support.real.mounts import mounted, shell
 from tests.support.real.trees import change_at_random, contents, described, put, root_of
 from tests.support.waiting import wait_for
 
-pytestmark = pytest.mark.interop
+pytestmark = [pytest.mark.interop, pytest.mark.soak]
 
 DISTCP = "org.apache.hadoop.tools.DistCp"
 OLD_MS = 1_000_000_000_000
-IN_GATE = (
+LINES = (
     "-prbugpcaxt @/src @/new",
     "-update -append -delete -filters filters @/src @/dst",
-)
-IN_SOAK = (
     "-update -diff s1 s2 @/src @/copy",
     "@/src @/new",
     "@/src @/dst",
@@ -115,9 +113,7 @@ def prepare(top: Place, *, with_snapshots: bool) -> None:
         hdfs.set_times(path, OLD_MS, -1)
 
 
-@pytest.mark.parametrize(
-    "line", [*IN_GATE, *(pytest.param(line, marks=pytest.mark.soak) for line in IN_SOAK)]
-)
+@pytest.mark.parametrize("line", LINES)
 def test_both_tools_agree(module_hadoop: Hadoop, conf: Path, top: Place, line: str) -> None:
     (module_hadoop.root / "filters").write_text(".*\\.tmp\n")
     results, errors = [], b""

@@ -15,7 +15,7 @@ from tests.interop.hadoop import HADOOP, HDFSD, Hadoop, NewHadoop
 from tests.interop.java_shell import JavaShell
 from tests.support.real.commands import run_hdfsd
 
-pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.soak, pytest.mark.interop, pytest.mark.timeout(600)]
 
 SETTINGS = {
     "fs.trash.interval": "60",
@@ -114,7 +114,6 @@ def servers(new_hadoop: NewHadoop) -> Iterator[tuple[Path, Path]]:
         yield theirs.conf, own.conf
 
 
-@pytest.mark.soak
 def test_the_same_with_either_shell_and_server(servers: tuple[Path, Path], hadoop: Hadoop) -> None:
     theirs, own = servers
     with java(hadoop, theirs) as run:

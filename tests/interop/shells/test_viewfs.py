@@ -95,6 +95,7 @@ def assert_recorded(script: Path, found: list[str]) -> None:
 
 @pytest.mark.parametrize("script", SCRIPTS, ids=lambda script: script.stem)
 @pytest.mark.usefixtures("ours")
+@pytest.mark.soak
 def test_hadoops_commands(script: Path, theirs: JavaShell, local: Path) -> None:
     assert_recorded(script, answers(script, theirs, local))
 

@@ -14,7 +14,7 @@ from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
 from tests.interop.image_trees import HadoopNameNode
 from tests.support.real.dead_appender import append_and_die
 
-pytestmark = [pytest.mark.interop, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.soak, pytest.mark.interop, pytest.mark.timeout(600)]
 
 BLOCK_BYTES = 1024
 SETTINGS = {
@@ -79,9 +79,7 @@ def check_viewers(cluster: SingleCluster) -> None:
     assert opcodes == ["OP_SET_XATTR", "OP_REMOVE_XATTR"]
 
 
-@pytest.mark.parametrize(
-    "hadoop_saves", [True, pytest.param(False, marks=pytest.mark.soak)], ids=["image", "edits"]
-)
+@pytest.mark.parametrize("hadoop_saves", [True, False], ids=["image", "edits"])
 def test_snapshots_are_readable_after_hadoop_had_the_directory(
     hadoop: Hadoop, hadoop_saves: bool
 ) -> None:

@@ -11,7 +11,7 @@ from tests.interop.clusters import SingleCluster
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
 from tests.support.waiting import wait_for
 
-pytestmark = [pytest.mark.interop, pytest.mark.slow]
+pytestmark = [pytest.mark.soak, pytest.mark.interop, pytest.mark.slow]
 
 POLICY = "XOR-2-1-1024k"
 DIRECTORIES = ("/d/a", "/d/a/x", "/d/b", "/d/striped")

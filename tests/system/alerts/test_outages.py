@@ -301,6 +301,7 @@ def check_outage(
     "name",
     [pytest.param(one, marks=() if one == IN_THE_GATE else pytest.mark.soak) for one in OUTAGES],
 )
+@pytest.mark.soak
 def test_an_outage_raises_a_critical_alert(cluster: MiniCluster, watch: Watch, name: str) -> None:
     outage = OUTAGES[name]
     outage.prepare(cluster)

@@ -129,6 +129,7 @@ def test_rename_delete_list(client: Client) -> None:
     assert names(client.list_status("/tree", True)) == ["/tree/b"]
 
 
+@pytest.mark.soak
 def test_a_long_listing_comes_in_parts(client: Client) -> None:
     wanted = [f"/many/{number:04}" for number in range(1, 2501)]
     with ThreadPoolExecutor(WRITERS) as pool:

@@ -44,6 +44,7 @@ def test_a_hash_or_question_mark_ends_no_path(ours: OurShell, source: Path) -> N
     assert ours.names("/") == {"data", "logs", "part#1.csv", source.name}
 
 
+@pytest.mark.soak
 def test_any_name(ours: OurShell, source: Path) -> None:
     numbers = itertools.count()
 

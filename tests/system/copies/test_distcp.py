@@ -85,6 +85,7 @@ def test_an_update_copies_flushed_bytes(
     assert contents(top / "copy") == {"a": b"first and flushed"}
 
 
+@pytest.mark.soak
 def test_checksums_are_compared_across_layouts(hdfs_cluster: Cluster, top: Place, run: Run) -> None:
     run("dfs -mkdir @/striped @/zone")
     hdfs_cluster.set_erasure_coding(f"{top.path}/striped", "XOR-2-1-1024k")

@@ -245,6 +245,7 @@ def test_kills_of_the_mirror_and_of_daemons(
     "moment",
     soak_after(["between rounds", "after a crash", "before its copy", "after its copy"], 2),
 )
+@pytest.mark.soak
 def test_a_changed_target_stops_the_mirror(pair: Pair, moment: str) -> None:
     put(pair.source, {"a": b"from the source"})
     if moment == "after a crash":
@@ -300,6 +301,7 @@ def test_a_writer_in_the_target_stops_the_mirror(pair: Pair) -> None:
         assert "(open a)" in pair.once(code=3)
 
 
+@pytest.mark.soak
 def test_an_open_file_is_named_until_it_is_closed(pair: Pair) -> None:
     def named() -> list[str]:
         return list(json.loads(pair.run(f"mirror status --json {pair.target}"))["openFiles"])
@@ -332,6 +334,7 @@ def test_wrong_targets_are_refused(pair: Pair) -> None:
     assert "not the target" in pair.run(f"mirror promote {pair.source}", 3)
 
 
+@pytest.mark.soak
 def test_zones_striped_files_and_open_files(clusters: dict[str, Cluster], pair: Pair) -> None:
     source, east = pair.source, clusters["east"]
     pair.run(f"dfs -mkdir {source}/zone {source}/striped")
@@ -373,6 +376,7 @@ def test_a_new_zone_as_the_target(clusters: dict[str, Cluster], pair: Pair) -> N
 
 
 @pytest.mark.usefixtures("kerberos")
+@pytest.mark.soak
 def test_a_copy_and_its_mirror_with_kerberos(tmp_path: Path) -> None:
     for number in range(30):
         (tmp_path / f"{number:02}").write_text(f"{number} ")

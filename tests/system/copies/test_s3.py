@@ -25,6 +25,7 @@ from hdfsd.copying import object_keys
 from hdfsd.copying.fsspec_handles import FsspecHandle
 from hdfsd.copying.handles import LocalHandle
 from hdfsd.copying.s3_handles import S3Handle
+from tests.soak.seeds import soak_after
 from tests.support.real.ports import free_ports
 from tests.support.real.processes import Process
 
@@ -232,7 +233,7 @@ def search(world: World, model: Model, count: int) -> None:
 
 
 @pytest.mark.parametrize("count", [4, pytest.param(50, marks=pytest.mark.soak)])
-@pytest.mark.parametrize("model", [download, upload, unreadable, mistyped])
+@pytest.mark.parametrize("model", soak_after([download, upload, unreadable, mistyped], 2))
 def test_success_means_equal_trees(world: World, model: Model, count: int) -> None:
     search(world, model, count)
 

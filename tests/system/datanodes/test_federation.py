@@ -66,6 +66,7 @@ def test_copies_stay_in_their_pool(federation: Cluster) -> None:
         assert len(DATA["ns2"]) < pools[1]["Used"] < len(DATA["ns1"])
 
 
+@pytest.mark.soak
 def test_the_doctor_and_the_balancer_see_both(federation: Cluster) -> None:
     federation.wait_until_healthy()
     command = [sys.executable, "-m", "hdfsd", "doctor", "--json", *IGNORE_SPACE]

@@ -11,7 +11,7 @@ from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.socket_directory import short_circuit_settings
 from tests.support.waiting import PATIENCE_S
 
-pytestmark = pytest.mark.system
+pytestmark = [pytest.mark.system, pytest.mark.soak]
 
 
 def test_the_datanode_runs_without_the_socket() -> None:

@@ -11,7 +11,7 @@ from hdfsd.datanode.replicas.repair_pace import ORDERS_MAX
 from tests.support.real.mini_cluster import StartCluster
 from tests.support.real.units import located_blocks
 
-pytestmark = pytest.mark.system
+pytestmark = [pytest.mark.system, pytest.mark.soak]
 
 BLOCKS, BLOCK_BYTES = 60, 512
 DATA = random.Random(3).randbytes(BLOCKS * BLOCK_BYTES)

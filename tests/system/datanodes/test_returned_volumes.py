@@ -10,7 +10,7 @@ import pytest
 from hdfsd.testing import Cluster
 from tests.support.waiting import wait_for
 
-pytestmark = pytest.mark.system
+pytestmark = [pytest.mark.system, pytest.mark.soak]
 
 DATA = os.urandom(10_000)
 SETTINGS = {
@@ -36,7 +36,7 @@ def wait_for_copies(cluster: Cluster, blocks: int) -> None:
     wait_for(f"one copy of {blocks} blocks on each DataNode", is_exact)
 
 
-@pytest.mark.parametrize("fails_over", [False, pytest.param(True, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("fails_over", [False, True])
 def test_only_needed_replicas_stay(fails_over: bool) -> None:
     with Cluster(journalnodes=1, datanodes=2, volumes=2, faults=True, settings=SETTINGS) as cluster:
         fs, node = cluster.fs, cluster.datanodes[0]

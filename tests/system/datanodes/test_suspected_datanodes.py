@@ -12,7 +12,7 @@ from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.waiting import wait_for
 from tests.system.witnesses import bean, client_of, located, read_whole, wait_for_replicas
 
-pytestmark = pytest.mark.system
+pytestmark = [pytest.mark.system, pytest.mark.soak]
 
 CONTENT = b"heard" * 1000
 

@@ -72,11 +72,13 @@ def test_an_unhealthy_namenode_makes_way_and_comes_back(pair: Pair) -> None:
     pair.must("haadmin", "-failover", "nn2", "nn1")
 
 
+@pytest.mark.soak
 def test_a_controller_that_is_asked_to_stop_stops(pair: Pair) -> None:
     assert pair.processes["zkfc-nn1"].stop() == 0
     pair.until_state("nn2", "active")
 
 
+@pytest.mark.soak
 def test_a_second_controller_of_the_same_node_is_told_why_not(pair: Pair) -> None:
     done = pair.run("zkfc", "-D", "dfs.ha.namenode.id=nn1")
     assert done.returncode == 1
@@ -122,6 +124,7 @@ def states_of(trio: Pair) -> list[str]:
     return [state for name in ("nn1", "nn2") if (state := trio.state(name))]
 
 
+@pytest.mark.soak
 def test_scripts_that_hang_shout_or_do_not_exist(tmp_path: Path) -> None:
     """Each fails in its own way within its time limit; the next is tried; all is recorded."""
     script = tmp_path / "hang"
@@ -266,6 +269,7 @@ def test_secrets_of_the_znodes_come_from_files(tmp_path: Path, zookeeper: ZooKee
 
 
 @pytest.mark.zookeeper
+@pytest.mark.soak
 def test_garbage_in_the_znodes(tmp_path: Path, zookeeper: ZooKeeper) -> None:
     """A lock that a user created counts as a lock; such a breadcrumb identifies no NameNode."""
     client = KazooClient(zookeeper.quorum)

@@ -27,6 +27,7 @@ def cluster(zookeeper: ZooKeeper, start_cluster: StartCluster) -> MiniCluster:
 
 
 @pytest.mark.parametrize("kills", [2, pytest.param(10, marks=pytest.mark.soak)])
+@pytest.mark.soak
 def test_the_active_killed_again_and_again(cluster: MiniCluster, kills: int) -> None:
     with Watch(cluster) as watch, writing(cluster, seed=100 + kills) as work:
         work.wait_for_more()
@@ -87,6 +88,7 @@ def test_a_session_that_expires(cluster: MiniCluster) -> None:
     assert_all_there(cluster, work.writers)
 
 
+@pytest.mark.soak
 def test_a_lock_taken_away(cluster: MiniCluster, zookeeper: ZooKeeper) -> None:
     with Watch(cluster) as watch, writing(cluster, seed=32) as work:
         watch.wait_for_states("ACTIVE", "STANDBY")

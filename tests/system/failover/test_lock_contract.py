@@ -235,6 +235,7 @@ def test_a_killed_holder_loses_the_lock(service: Keys, processes: Processes) -> 
     play(keys_of(service, "killed"), story)
 
 
+@pytest.mark.soak
 def test_a_holder_whose_loop_hangs_loses_the_lock(
     service: Keys, processes: Processes, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -23,7 +23,7 @@ from hdfsd.wire.messages import acl, client_namenode
 from tests.support.real.mini_cluster import StartCluster
 from tests.system.lost_answers import LossyCluster
 
-pytestmark = pytest.mark.system
+pytestmark = [pytest.mark.system, pytest.mark.soak]
 
 c = client_namenode
 MODE = acl.FsPermissionProto(perm=0o755)
@@ -71,8 +71,8 @@ class Client:
     "search",
     [
         Search.IN_TURN,
-        pytest.param(Search.HEDGED, marks=pytest.mark.soak),
-        pytest.param(Search.READING_OBSERVERS, marks=pytest.mark.soak),
+        Search.HEDGED,
+        Search.READING_OBSERVERS,
     ],
     ids=lambda s: s.name,
 )
@@ -104,7 +104,6 @@ def lose_three_answers(lossy: LossyCluster, client: Client, top: str) -> None:
     assert not client.exists(f"{top}/b")
 
 
-@pytest.mark.soak
 def test_snapshots(lossy: LossyCluster) -> None:
     with closing(Client(lossy, Search.IN_TURN)) as client:
         client.call("mkdirs", c.MkdirsRequestProto(src="/s", masked=MODE, createParent=True))

@@ -14,7 +14,7 @@ from tests.support.waiting import wait_for
 from tests.system.lost_answers import LossyCluster
 from tests.system.witnesses import LOST_CONNECTION, Watch, read_whole
 
-pytestmark = pytest.mark.system
+pytestmark = [pytest.mark.system, pytest.mark.soak]
 
 OBSERVER = "nn3"
 FILES = 4

@@ -14,7 +14,7 @@ from tests.system.witnesses import (
     writing,
 )
 
-pytestmark = pytest.mark.system
+pytestmark = [pytest.mark.system, pytest.mark.soak]
 
 ROUNDS = 2
 JOURNALNODES = ("jn1", "jn2", "jn3")
@@ -30,7 +30,7 @@ def wait_for_a_new_segment(cluster: MiniCluster, old: set[str]) -> None:
 
 @pytest.mark.parametrize(
     "gap_s",
-    [None, pytest.param(3, marks=pytest.mark.soak), pytest.param(1, marks=pytest.mark.soak)],
+    [None, 3, 1],
 )
 def test_the_active_namenode_goes_on(start_own_cluster: StartCluster, gap_s: float | None) -> None:
     """The operator waits `gap_s` after each restart, or else until that JournalNode is in use

@@ -87,6 +87,7 @@ def test_damaged_edits_come_from_another_directory_or_stop_the_start(tmp_path: P
 
 
 @pytest.mark.parametrize("emptied", ["first", "second"])
+@pytest.mark.soak
 def test_an_empty_directory_is_filled_at_the_start(tmp_path: Path, emptied: str) -> None:
     both = {name: tmp_path / name for name in ("first", "second")}
     with SingleSite(tmp_path, {"dfs.namenode.name.dir": ",".join(map(str, both.values()))}) as site:
@@ -153,6 +154,7 @@ def test_the_version_of_another_daemon_is_not_repaired(tmp_path: Path) -> None:
         assert version.read_text() == "storageType=DATA_NODE\n"
 
 
+@pytest.mark.soak
 def test_a_hanging_directory_is_left_and_restored(tmp_path: Path, loop_disks: LoopDisks) -> None:
     disk = loop_disks.add(tmp_path / "disk")
     keys = {

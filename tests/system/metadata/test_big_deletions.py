@@ -66,6 +66,7 @@ def test_what_is_deleted_is_gone_at_once(cluster: MiniCluster) -> None:
     wait_until_freed(cluster, before)
 
 
+@pytest.mark.soak
 def test_the_next_active_frees_the_rest(cluster: MiniCluster) -> None:
     before = max(inodes(cluster))
     make_tree(cluster)

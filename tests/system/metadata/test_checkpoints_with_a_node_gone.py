@@ -15,7 +15,7 @@ from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.waiting import wait_for
 from tests.system.witnesses import bean, client_of
 
-pytestmark = [pytest.mark.system, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.soak, pytest.mark.system, pytest.mark.timeout(600)]
 
 PERIOD_S = 3
 WAIT_S = 180
@@ -86,7 +86,6 @@ def wait_for_images(cluster: MiniCluster, namenode: str, count: int) -> None:
         wait_for(f"an image newer than {before} on {namenode}", newer, WAIT_S)
 
 
-@pytest.mark.soak
 def test_one_standby_stands_still_then_is_gone_then_comes_back(cluster: MiniCluster) -> None:
     active, standby, other = roles(cluster)
     wait_for_images(cluster, active, 2)

@@ -190,7 +190,12 @@ def marks(site: SingleSite) -> list[str]:
     ("bug", "code", "cause"),
     [
         ("fail_in_fast_loads", 1, "IndexError: planted"),
-        ("panic_in_replay", -signal.SIGABRT, "native code has aborted the process"),
+        pytest.param(
+            "panic_in_replay",
+            -signal.SIGABRT,
+            "native code has aborted the process",
+            marks=pytest.mark.soak,
+        ),
         pytest.param(
             "fault_in_replay", -signal.SIGSEGV, "SIGSEGV in native code", marks=pytest.mark.soak
         ),

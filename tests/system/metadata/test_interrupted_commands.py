@@ -122,6 +122,7 @@ def check(cuts: Cuts, repeat: Callable[[], object], *, enough: str = "") -> None
         pytest.param(True, "namenode -format -nonInteractive", marks=soak),
     ],
 )
+@pytest.mark.soak
 def test_a_first_format(tmp_path: Path, command: str, *, is_split: bool) -> None:
     with Pair(tmp_path, is_split=is_split) as site:
         site.cuts.record(*site.words(*command.split()))

@@ -105,6 +105,7 @@ def test_the_daemon_makes_checkpoints_and_shows_them(site: Site) -> None:
     assert "dfs.namenode.checkpoint.dir" in site.page("/conf")
 
 
+@pytest.mark.soak
 def test_a_browser_shows_the_last_checkpoint(site: Site, page: Page) -> None:
     page.goto(f"http://{HOST}:{site.secondary_http}/")
     expect(page.locator("#state")).to_contain_text("waiting")

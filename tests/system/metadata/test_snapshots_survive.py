@@ -16,7 +16,7 @@ from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.waiting import wait_for
 from tests.system.witnesses import bean
 
-pytestmark = [pytest.mark.system, pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.soak, pytest.mark.system, pytest.mark.timeout(400)]
 
 SETTINGS = (
     "dfs.namenode.checkpoint.txns=20",
@@ -137,7 +137,6 @@ def test_snapshots_are_the_same_from_edits_from_images_and_after_restarts(
     assert cluster.must("lsSnapshottableDir") == "\n"
 
 
-@pytest.mark.soak
 def test_a_file_that_grew_and_went_is_read_as_it_was(cluster: MiniCluster) -> None:
     """On the DataNodes the file's block is longer and newer than in the snapshot."""
     cluster.must("dfs", "-mkdir", "/g")
@@ -155,7 +154,6 @@ def test_a_file_that_grew_and_went_is_read_as_it_was(cluster: MiniCluster) -> No
     assert corrupt_blocks(cluster) == 0
 
 
-@pytest.mark.soak
 def test_a_file_that_was_deleted_during_an_append_lets_a_decommission_end(
     start_own_cluster: StartCluster, tmp_path: Path
 ) -> None:

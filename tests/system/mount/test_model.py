@@ -26,7 +26,7 @@ from hdfsd.mount.names import HIDDEN
 from hdfsd.testing import Cluster
 from tests.support.real.mounts import mounted
 
-pytestmark = [pytest.mark.system, pytest.mark.usefixtures("fuse")]
+pytestmark = [pytest.mark.soak, pytest.mark.system, pytest.mark.usefixtures("fuse")]
 
 HDFS_CLUSTER = {"journalnodes": 1, "datanodes": 1, "settings": {"dfs.replication": "1"}}
 
@@ -237,7 +237,7 @@ def tops(hdfs_cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Ite
         yield found
 
 
-@pytest.mark.parametrize("examples", [2, pytest.param(40, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("examples", [40])
 @pytest.mark.parametrize("used", [slice(2), slice(2, 3)], ids=["two mounts", "one cached mount"])
 def test_mounts_behave_like_a_local_directory(
     tops: list[Path], tmp_path: Path, used: slice, examples: int

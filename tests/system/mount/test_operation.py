@@ -91,6 +91,7 @@ def test_fsync_reaches_the_blocks_of_a_closed_file(hdfs_cluster: Cluster, tmp_pa
         shell("sync lost", top)
 
 
+@pytest.mark.soak
 def test_fsync_follows_a_block_to_its_new_datanode(tmp_path: Path) -> None:
     with (
         Cluster(journalnodes=1, datanodes=2, settings=PATIENT, timeout=PATIENCE_S) as cluster,

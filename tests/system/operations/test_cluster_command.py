@@ -60,6 +60,7 @@ def test_up_write_down_up_read(start_own_cluster: StartCluster, tmp_path: Path) 
     assert cluster.hdfsd("dfs", "-cat", "/f").stdout == content
 
 
+@pytest.mark.soak
 def test_every_address_is_open_when_up_returns(start_own_cluster: StartCluster) -> None:
     cluster = start_own_cluster("--namenodes", "3", "--datanodes", "4")
     daemons = cluster.record.plan.daemons
@@ -76,6 +77,7 @@ def test_two_side_by_side(start_own_cluster: StartCluster) -> None:
     assert listings == [b"/only-in-0\n", b"/only-in-1\n"]
 
 
+@pytest.mark.soak
 def test_settings_and_numbers(start_own_cluster: StartCluster) -> None:
     options = ("--namenodes", "3", "--journalnodes", "1", "--datanodes", "1")
     cluster = start_own_cluster(*options, "-D", "dfs.blocksize=1m", "-D", "fs.trash.interval=5")
@@ -130,6 +132,7 @@ def test_a_second_up_tells_that_it_runs(start_own_cluster: StartCluster) -> None
     cluster.wait_for_active()
 
 
+@pytest.mark.soak
 def test_a_launcher_that_was_killed_takes_its_daemons_along(
     start_own_cluster: StartCluster,
 ) -> None:
@@ -146,6 +149,7 @@ def test_a_launcher_that_was_killed_takes_its_daemons_along(
     assert cluster.hdfsd("dfs", "-ls", "-C", "/").stdout == b"/kept\n"
 
 
+@pytest.mark.soak
 def test_a_port_in_use_is_named(start_own_cluster: StartCluster, tmp_path: Path) -> None:
     cluster = start_own_cluster(*SMALL)
     cluster.down()

@@ -61,6 +61,7 @@ def wait_until_gone(processes: list[ProcessId]) -> None:
 
 
 @pytest.mark.parametrize("victim", ["owner", "launcher", "guard"])
+@pytest.mark.soak
 def test_frozen_daemons_and_their_helpers_end(
     local: MiniCluster, processes: Processes, tmp_path: Path, victim: str
 ) -> None:
@@ -81,6 +82,7 @@ def test_frozen_daemons_and_their_helpers_end(
     assert local.directory.exists() is (victim != "owner")
 
 
+@pytest.mark.soak
 def test_an_owner_that_ends_during_up(local: MiniCluster, processes: Processes) -> None:
     owner = processes.start("owner", ["sleep", "600"])
     up = start_up(processes, local, "--owner", str(owner.pid), "--temporary", NEVER_WRITABLE)
@@ -110,6 +112,7 @@ def test_a_signal_during_the_format_stops_what_was_started(
             wait_until_gone(everything)
 
 
+@pytest.mark.soak
 def test_ctrl_c_while_up_waits_for_a_write(local: MiniCluster, processes: Processes) -> None:
     up = start_up(processes, local, NEVER_WRITABLE)
     up.wait_for("a DataNode", (local.directory / "logs/dn1.log").exists)
@@ -144,6 +147,7 @@ def test_the_foreground_streams_the_logs_until_the_end(
     ) in up.output()
 
 
+@pytest.mark.soak
 def test_a_launcher_that_dies_shows_its_error(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -204,6 +208,7 @@ def test_a_cluster_of_the_api_restarts_although_its_port_was_taken() -> None:
             cluster.fs.pipe_file("/f", b"content")
 
 
+@pytest.mark.soak
 def test_a_directory_with_odd_characters(tmp_path: Path) -> None:
     cluster = MiniCluster(tmp_path / """a, b ${user.name} $x %2C #"é' &<;\n""")
     variables = {

@@ -136,6 +136,7 @@ def test_a_datanode_waits_for_a_late_disk_but_not_for_a_dead_one(sh: Shell) -> N
     )
 
 
+@pytest.mark.soak
 def test_a_daemon_can_be_stopped_while_it_waits(sh: Shell) -> None:
     sh(f"{LATE_DISK} systemctl start --no-block /home/disk-1")
     for tolerated, sign in enumerate(("waiting for the mount", "hdfsd-mounts-datanode-")):
@@ -222,6 +223,7 @@ def test_only_the_controller_may_gain_privileges(sh: Shell) -> None:
 
 
 @pytest.mark.zookeeper
+@pytest.mark.soak
 def test_zookeeper_logs_with_priorities(sh: Shell, need_program: Callable[[str, str], str]) -> None:
     need_program("/usr/share/zookeeper/bin/zkServer.sh", "zookeeper")
     sh(f"{INIT}; systemctl start hdfsd-zookeeper@1")

@@ -74,6 +74,7 @@ def test_a_cluster_works_inside_an_event_loop_and_starts_again_with_its_data() -
     asyncio.run(use())
 
 
+@pytest.mark.soak
 def test_a_cancelled_start_leaves_no_process(tmp_path: Path) -> None:
     async def use() -> None:
         async with asyncio.timeout(0), Cluster(directory=tmp_path, journalnodes=1, datanodes=1):
@@ -119,6 +120,7 @@ def test_the_list_of_excluded_datanodes_applies_and_outlasts_a_restart(tmp_path:
         ({"settings": {"dfs.journalnode.edit-cache-size.bytes": "much"}}, "edit-cache-size"),
     ],
 )
+@pytest.mark.soak
 def test_a_cluster_that_cannot_start_says_why(
     arguments: dict[str, object], reason: str, tmp_path: Path
 ) -> None:

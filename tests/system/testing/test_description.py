@@ -44,6 +44,7 @@ def test_a_misspelt_key_is_reported_beside_the_json(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("kerberos")
+@pytest.mark.soak
 def test_a_secure_cluster_in_the_foreground(processes: Processes, tmp_path: Path) -> None:
     options = ("--foreground", "--secure", "--advertise=localhost", f"--dir={tmp_path}/cluster")
     up = processes.hdfsd("up", *UP, *options, env={"HADOOP_USER_NAME": "other"}, stdout=True)

@@ -92,6 +92,7 @@ def test_each_worker_of_xdist_has_a_cluster(processes: Processes, tmp_path: Path
 
 
 @pytest.mark.parametrize("number", soak_after([signal.SIGKILL, signal.SIGTERM], 1))
+@pytest.mark.soak
 def test_nothing_is_left_after_pytest_is_killed(
     processes: Processes, tmp_path: Path, number: signal.Signals
 ) -> None:

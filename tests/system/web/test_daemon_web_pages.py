@@ -93,6 +93,7 @@ def url_of(controller: Pair) -> str:
     return f"http://{controller.until('its web pages', http_address)}/"
 
 
+@pytest.mark.soak
 def test_logs_and_their_levels(controller: Pair, page: Page) -> None:
     page.goto(f"{url_of(controller)}logs/")
     page.get_by_role("link", name="zkfc-nn1.log").click()
@@ -105,6 +106,7 @@ def test_logs_and_their_levels(controller: Pair, page: Page) -> None:
     assert layout_problems(page) == []
 
 
+@pytest.mark.soak
 def test_a_controller_without_zookeeper(controller: Pair, zookeeper: ZooKeeper, page: Page) -> None:
     """The last test, because ZooKeeper does not return."""
     url = url_of(controller)

@@ -91,6 +91,7 @@ def test_an_upload_goes_on_when_the_active_namenode_dies(cluster: MiniCluster) -
     read(cluster, PIECES)
 
 
+@pytest.mark.soak
 def test_idle_connections_harm_nobody(cluster: MiniCluster) -> None:
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))

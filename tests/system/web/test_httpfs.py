@@ -79,6 +79,7 @@ def test_a_cookie_is_valid_at_every_gateway(gateways: list[Gateway]) -> None:
 
 
 @pytest.mark.parametrize("default", ["webhdfs://hdfsd", "gateway", "viewfs://v/"])
+@pytest.mark.soak
 def test_the_shell_prints_what_hadoops_does(
     default: str, cluster: MiniCluster, gateways: list[Gateway], tmp_path: Path
 ) -> None:

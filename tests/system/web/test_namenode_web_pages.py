@@ -55,6 +55,7 @@ def address(cluster: MiniCluster, path: str = "") -> str:
     return f"http://{cluster.wait_for_active()['http']}{path}"
 
 
+@pytest.mark.soak
 def test_the_broken_datanode_is_found(cluster: MiniCluster, page: Page) -> None:
     page.goto(address(cluster))
     expect(page.locator("#state")).to_contain_text("active")
@@ -213,6 +214,7 @@ def test_a_file_with_a_strange_name(cluster: MiniCluster, page: Page, tmp_path: 
     expect(page.get_by_role("link", name="sub")).to_be_visible()
 
 
+@pytest.mark.soak
 def test_a_slow_directory_does_not_get_into_the_next_one(cluster: MiniCluster, page: Page) -> None:
     assert (
         cluster.hdfsd("dfs", "-mkdir", "-p", "/shared/slow/inner", "/shared/quick").returncode == 0
@@ -231,6 +233,7 @@ def test_a_slow_directory_does_not_get_into_the_next_one(cluster: MiniCluster, p
     expect(page.locator("#path")).to_contain_text("quick")
 
 
+@pytest.mark.soak
 def test_a_refusal_is_shown(cluster: MiniCluster, page: Page, tmp_path: Path) -> None:
     page.goto(address(cluster, "/explorer.html"))
     page.get_by_label("New directory").fill("forbidden")
