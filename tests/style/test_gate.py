@@ -44,6 +44,19 @@ def test_an_unexpected_skip_fails_in_ci(tmp_path: Path, ci: str, result: str) ->
     assert result in output_of(sys.executable, "-m", "pytest", *options, cwd=tmp_path, CI=ci)
 
 
+def test_the_reason_of_a_fixture_for_skips_is_named_once(tmp_path: Path) -> None:
+    (tmp_path / "test_each.py").write_text(
+        "import pytest\n"
+        "@pytest.fixture\n"
+        "def extension(): pytest.skip('no Rust')\n"
+        "def test_first(extension): pass\n"
+        "def test_second(extension): pass\n"
+    )
+    options = ("-p", "tests.support.skips", "-ra")
+    printed = output_of(sys.executable, "-m", "pytest", *options, cwd=tmp_path, CI="")
+    assert re.findall(r"SKIPPED \[(\d+)].*no Rust", printed) == ["2"]
+
+
 def test_a_folder_gets_the_time_of_its_child_processes(tmp_path: Path) -> None:
     child = [sys.executable, "-c", "import time\nwhile time.process_time() < 0.5: pass"]
     for folder, body in ("first", "pass"), ("second", f"subprocess.run({child})"):

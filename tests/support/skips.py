@@ -1,4 +1,5 @@
-"""Adapter. A plugin of pytest that turns an unexpected skip into a failure if CI is `true`."""
+"""Adapter. A plugin of pytest that turns an unexpected skip into a failure if CI is `true`, and
+names each reason for skips once."""
 
 from __future__ import annotations
 
@@ -40,3 +41,10 @@ def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.Tes
 @pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_make_collect_report() -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
     return _judged((yield))
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """Gives all skips with one reason the place of the first, as pytest prints a line per place."""
+    first: dict[str, tuple[str, int, str]] = {}
+    for report in terminalreporter.stats.get("skipped", ()):
+        report.longrepr = first.setdefault(report.longrepr[2], report.longrepr)
