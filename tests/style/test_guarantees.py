@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from itertools import product
 from pathlib import Path
 
@@ -28,10 +29,14 @@ def row(part: type[Part]) -> list[str]:
     return [part.NAME, *(" / ".join(dict.fromkeys(both)) for both in by_state)]
 
 
+def test_every_part_links_to_its_cure() -> None:
+    assert [part.NAME for part in parts() if f"| [{part.NAME}](" not in PAGE.read_text()] == []
+
+
 def test_the_page_agrees_with_the_cells() -> None:
     header, *rows = (f"| {' | '.join(one)} |" for one in (["part", *State], *map(row, parts())))
     table = "\n".join([header, "|---" * (len(State) + 1) + "|", *rows])
-    page = PAGE.read_text()
+    page = re.sub(r"\[(.+?)\]\(.+?\)", r"\1", PAGE.read_text())
     assert f"\n\n{table}\n\n" in page, f"the page needs this table:\n{table}"
     words = " ".join(page.split())
     for part in parts():
