@@ -9,7 +9,7 @@ from enum import Enum
 from hdfsd.datanode.replicas import replica
 from hdfsd.failover import elector
 from hdfsd.namenode.ha import transition
-from hdfsd.quorum import writer_state
+from hdfsd.quorum import takeover_machine, writer_state
 from hdfsd.rpc import connection
 
 Edge = tuple[Enum | None, Enum | None, Enum]
@@ -74,6 +74,11 @@ def main() -> None:
             " others lead to a pause (RESTING), a wait for the lock service (NEUTRAL), a new"
             " session or the end of the controller.",
             election(),
+        ),
+        section(
+            "The takeover of a quorum journal",
+            "`quorum.takeover_machine` also serves a writer that reconnects. Every step can fail.",
+            edges_of(takeover_machine.TRANSITIONS.items()),
         ),
         section(
             "The writer of a journal",

@@ -17,7 +17,7 @@ from hdfsd.editlog.codec import encode
 from hdfsd.editlog.ops import StartLogSegmentOp
 from hdfsd.journal.state import NO_EPOCH, JournalState
 from hdfsd.quorum import recovery
-from hdfsd.quorum.takeover import _prepare_answer
+from hdfsd.quorum.takeover_machine import copies_in
 from hdfsd.quorum.tally import Tally, VoteResult
 from hdfsd.quorum.writer_state import next_epoch, segment_to_recover
 from hdfsd.storage.journal_members import Membership, attach, lineage_in, with_lineage
@@ -238,7 +238,7 @@ class Cluster:
         return "STORE_FOUND" if writer.record.version else writer.recovery_phase
 
     def _choose_copy(self, writer: Writer, votes: Tally[Any]) -> str:
-        answers = [_prepare_answer(name, answer) for name, answer in votes.answers.items()]
+        answers = copies_in(votes)
         if not votes.is_won_without(recovery.overclaiming(answers)):
             return ""
         try:

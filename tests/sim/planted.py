@@ -38,8 +38,8 @@ from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.ports.coordination import LockView
-from hdfsd.quorum import recovery, takeover
-from hdfsd.quorum.channels import JournalChannels
+from hdfsd.quorum import recovery
+from hdfsd.quorum.takeover_machine import Takeover
 from hdfsd.sim.ports.coordination import SimCoordination
 
 Plant = Callable[[pytest.MonkeyPatch], None]
@@ -53,13 +53,7 @@ def acknowledge_before_fsync(patch: pytest.MonkeyPatch) -> None:
 
 def go_on_whoever_wrote_meanwhile(patch: pytest.MonkeyPatch) -> None:
     """A writer that lost its quorum takes it back from its successor."""
-
-    async def promises(
-        channels: JournalChannels, epoch: Epoch, timeout_ms: int, rest_ms: int
-    ) -> Any:
-        return await takeover._promises(channels, timeout_ms, rest_ms)
-
-    patch.setattr(takeover, "_promises_after", promises)
+    patch.setattr(Takeover, "_require_no_successor", lambda *_: None)
 
 
 def keep_no_old_state(patch: pytest.MonkeyPatch) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 import pytest
@@ -12,7 +12,7 @@ from hdfsd.failover.controller import FailoverController
 from hdfsd.failover.takeover import loss_rule, rule, watch
 from hdfsd.namenode.edits.committer import CONFIRMED_MS, Committer
 from hdfsd.namenode.edits.lagging_edits import LaggingEdits, Step
-from hdfsd.quorum import writer_silence
+from hdfsd.quorum.voters import Voters
 from hdfsd.sim.machine_seeds import run_seed
 from hdfsd.sim.ports.coordination import LockService, SimCoordination
 from hdfsd.sim.ports.disk import SimDisk, SimFile
@@ -62,10 +62,10 @@ def believe_the_journalnodes_alone(patch: pytest.MonkeyPatch) -> None:
 
 
 def believe_one_journalnode(patch: pytest.MonkeyPatch) -> None:
-    def longest(silent_ms: Mapping[str, int], groups: Collection[Collection[str]]) -> int | None:
+    def longest(self: Voters, silent_ms: Mapping[str, int]) -> int | None:
         return max(silent_ms.values(), default=None)
 
-    patch.setattr(writer_silence, "_confirmed_ms", longest)
+    patch.setattr(Voters, "reached", longest)
 
 
 def count_attempts_while_cut_off(patch: pytest.MonkeyPatch) -> None:

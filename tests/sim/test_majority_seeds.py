@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 
 from hdfsd.base.deadlines import TICK_MS
 from hdfsd.journal.journal import HostedJournal
-from hdfsd.quorum import channel, reader, takeover
+from hdfsd.quorum import channel, reader, takeover_machine
 from hdfsd.quorum.channels import Repeatable
 from hdfsd.quorum.writer import QuorumWriter
 from hdfsd.rpc.client import ClientLimits
@@ -26,16 +24,12 @@ def take_a_refusal_as_final(patch: pytest.MonkeyPatch) -> None:
 
 def write_on_without_the_returned_journal(patch: pytest.MonkeyPatch) -> None:
     """A write waits for a silent journal, although one that has missed it is back."""
-
-    async def wait(*_: Any) -> None:
-        pass
-
-    patch.setattr(QuorumWriter, "_end_if_stalled", wait)
+    patch.setattr(QuorumWriter, "_usable_in_new_epoch", lambda *_: set())
 
 
 def keep_a_stalled_epoch(patch: pytest.MonkeyPatch) -> None:
     """A takeover waits for a silent journal, although a new epoch would not need it."""
-    patch.setattr(takeover, "PATIENCE_MS", 600_000)
+    patch.setattr(takeover_machine, "STALL_MS", 600_000)
 
 
 def fetch_from_a_silent_source(patch: pytest.MonkeyPatch) -> None:

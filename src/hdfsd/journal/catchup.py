@@ -23,6 +23,7 @@ from itertools import accumulate, pairwise
 from hdfsd.base.ids import INVALID_TXID, Address, Epoch, StorageInfo, TxId
 from hdfsd.journal.maintenance import AdoptStorage
 from hdfsd.journal.state import JournalState, Place, Segment
+from hdfsd.quorum import voters
 from hdfsd.quorum.restore_point import RESTORED_EPOCH
 from hdfsd.storage.journal_members import Membership, newest
 
@@ -148,7 +149,7 @@ def awaits_first_writer(state: JournalState) -> bool:
 def answers_needed(journal_count: int) -> int:
     """Returns how many peers must answer to include a member of every majority that this journal
     was in."""
-    majority = journal_count // 2 + 1
+    majority = voters.majority(journal_count)
     return journal_count - majority + 1
 
 

@@ -26,7 +26,8 @@ from hdfsd.journal.peers import Peer, reason_of
 from hdfsd.journal.state import JournalState
 from hdfsd.quorum import eras, seats
 from hdfsd.quorum.seat_search import SeatSearch
-from hdfsd.quorum.tally import credible_committed, majority, outvoted
+from hdfsd.quorum.tally import credible_committed, outvoted
+from hdfsd.quorum.voters import majority
 from hdfsd.storage.lineage import contradiction
 
 log = logging.getLogger(__name__)

@@ -40,7 +40,6 @@ from hdfsd.storage.journal_members import (
     with_size,
 )
 from hdfsd.storage.lineage import UNKNOWN, Lineage
-from hdfsd.transfer.probes import answers
 from hdfsd.wire.messages import Message, qjournal
 from hdfsd.wire.services import QJOURNAL_PROTOCOL
 
@@ -369,18 +368,6 @@ class JournalChannel:
             if request.edits is not None:
                 return request.edits.queued_ms
         return None
-
-    async def is_reachable(self, within_ms: int) -> bool:
-        """Returns whether the JournalNode's port accepts a new connection."""
-        return await answers(self._network, self.address, within_ms, in_process=False)
-
-    async def abandon(self, reason: str) -> None:
-        """Fails all requests now. The journal is out of sync until the next segment."""
-        self._mark_out_of_sync(reason, self._generation)
-        unsent, self._waiting = self._waiting, deque()
-        for request in unsent:
-            request.set_exception(JournalOutOfSync(reason))
-        await self._client.disconnect(reason)
 
     async def close(self) -> None:
         await self._client.close()

@@ -22,7 +22,7 @@ from hdfsd.base.errors import (
     QuorumLost,
     RemoteFault,
 )
-from hdfsd.base.ids import Address, NamespaceInfo, NodeId
+from hdfsd.base.ids import Address, Epoch, NamespaceInfo, NodeId
 from hdfsd.config.nameservices import USUAL_JOURNAL_SIZE, JournalAddress
 from hdfsd.config.settings.namenode import QuorumSettings
 from hdfsd.ports.clock import Clock
@@ -32,7 +32,8 @@ from hdfsd.quorum import eras, seat_search, seats
 from hdfsd.quorum.channel import BuildRequest, JournalChannel
 from hdfsd.quorum.failures import failure_of
 from hdfsd.quorum.former_writer import FormerWriter
-from hdfsd.quorum.tally import Tally, VoteResult, majority
+from hdfsd.quorum.tally import Tally, VoteResult
+from hdfsd.quorum.voters import Voters, majority
 from hdfsd.storage.journal_members import (
     JournalSize,
     Membership,
@@ -173,10 +174,6 @@ class JournalChannels:
         """Whether the writer adds a timeline. One that copies the edits of others adds none."""
         self.read_lineage = UNKNOWN
         """The lineage of the quorum that has answered the last read of edits or manifests."""
-        self.needs_witnesses = True
-        """Whether others may know more than the writer. One that reconnects knows all commits."""
-        self.silent_witnesses: set[NodeId] = set()
-        """The journals for which a takeover has waited in vain in this epoch (Q10)."""
         self.is_pinned = False
         """Whether a writer uses the channels, so that only this writer may change the set."""
         self._following = 0
@@ -225,9 +222,20 @@ class JournalChannels:
         """Sends further requests to the voters of this record."""
         self.membership = record
         self.by_journal = {c.journal: c for c in map(self.channel_to, record.voters)}
+        self.voters = Voters(record.quorums)
         self.majority = majority(len(record.voters))
         self.copies_needed = len(record.voters) + 1 if record.is_joint else self.majority
         """The number of copies that prove unfinished edits; no number does in a joint state."""
+
+    def begin_epoch(self, epoch: Epoch) -> None:
+        """Sends further requests in this epoch. Only its writer may change the set from now on."""
+        self.is_pinned = True
+        for channel in self.by_journal.values():
+            channel.begin_epoch(epoch)
+
+    def leave_epoch(self) -> None:
+        """Follows the changes that other writers make to the set again."""
+        self.is_pinned = False
 
     @property
     def is_outdated(self) -> bool:
@@ -266,8 +274,7 @@ class JournalChannels:
             replies = self.read_all("isFormatted", qjournal.IsFormattedRequestProto(), timeout_ms)
             votes = await self.collect_majority(replies, timeout_ms)
             await self.collect_more(votes, replies, LAST_RECORDS_MS)
-            if votes.verdict is not VoteResult.WON:
-                raise QuorumLost("isFormatted", votes.reasons(f"no answer in {timeout_ms} ms"))
+            votes.require("isFormatted", timeout_ms)
 
         await self.following(ask)
 
@@ -405,6 +412,11 @@ class JournalChannels:
         """Queues a writer's request for every journal."""
         return Repeatable(self.by_journal, lambda one: one.request(method, build, timeout_ms))
 
+    def heartbeats(self, timeout_ms: int) -> Replies:
+        return self.request_all(
+            "heartbeat", lambda info: qjournal.HeartbeatRequestProto(reqInfo=info), timeout_ms
+        )
+
     def notify_others(
         self, left_out: Container[NodeId], method: str, build: BuildRequest, timeout_ms: int
     ) -> None:
@@ -430,9 +442,7 @@ class JournalChannels:
     ) -> Mapping[NodeId, Any]:
         """Returns the replies of a majority. Raises QuorumLost with `what` and all reasons."""
         votes = await self.collect_majority(replies, timeout_ms, what=what)
-        if votes.verdict is not VoteResult.WON:
-            raise QuorumLost(what, votes.reasons(f"no answer in {timeout_ms} ms"))
-        return votes.answers
+        return votes.require(what, timeout_ms)
 
     async def collect_majority(
         self,
@@ -441,11 +451,11 @@ class JournalChannels:
         *,
         what: str = "",
         gives_up: Callable[[Tally[Any]], bool] = lambda votes: False,
+        unless: asyncio.Future[Any] | None = None,
     ) -> Tally[Any]:
-        """Counts replies until a quorum of the membership has answered or no longer can, or until
-        `gives_up` returns true. If the request has a name `what`, a long wait is logged."""
-        record = self.membership
-        groups = [{*map(str, nodes)} for nodes in record.quorums] if record.is_joint else []
+        """Counts replies until a quorum of the membership has answered or no longer can, until
+        `gives_up` returns true, or until `unless` is done. If the request has a name `what`, a long
+        wait is logged."""
         late_ms = self.clock.now_ms() + LONG_WAIT_MS
         log_at_ms = late_ms if what else None
 
@@ -460,7 +470,8 @@ class JournalChannels:
                 log.warning("still waiting: %s", QuorumLost(what, votes.reasons("no answer yet")))
             return False
 
-        votes = await self.collect(replies, timeout_ms, self.majority, is_over, groups)
+        votes = _tally_of(replies, self.majority, self.voters.groups)
+        await self.collect_more(votes, replies, timeout_ms, is_over, unless)
         if votes.verdict is VoteResult.LOST and self._following and self.known.patience_ms:
             await self.collect_more(votes, replies, self.known.patience_ms)
         return votes
@@ -475,10 +486,7 @@ class JournalChannels:
     ) -> Tally[Any]:
         """Counts replies until `needed` have arrived (None: all) or can no longer arrive, until
         `until` returns true, or until the time is up."""
-        votes: Tally[Any] = Tally(list(replies), len(replies) if needed is None else needed, groups)
-        for future in replies.values():
-            # This must happen before the first await: the caller may be cancelled while waiting.
-            future.add_done_callback(_ignore_failure)
+        votes = _tally_of(replies, len(replies) if needed is None else needed, groups)
         if until is None and needed is not None:
             until = is_decided
         await self.collect_more(votes, replies, timeout_ms, until)
@@ -490,6 +498,7 @@ class JournalChannels:
         replies: Replies,
         timeout_ms: int,
         until: Callable[[Tally[Any]], bool] | None = None,
+        unless: asyncio.Future[Any] | None = None,
     ) -> None:
         """Adds later replies to `votes`. While it waits for `until`, it sends a Repeatable request
         again to the journals that have failed."""
@@ -499,7 +508,7 @@ class JournalChannels:
             if repeatable is not None:
                 repeatable.recount(votes, self.clock.now_ms())
             self._count_done(votes, replies)
-            if votes.complete or (until is not None and until(votes)):
+            if votes.complete or (until and until(votes)) or (unless and unless.done()):
                 return
             if self._following and not self.is_pinned and self.is_outdated:
                 return
@@ -507,7 +516,9 @@ class JournalChannels:
             wait_ms = deadline.check(self.clock.now_ms())
             if wait_ms == 0:
                 return
-            pending = [future for future in replies.values() if not future.done()]
+            pending = [
+                future for future in (*replies.values(), unless) if future and not future.done()
+            ]
             if repeatable is not None:
                 repeated, due_ms = repeatable.repeat(votes, self.clock.now_ms())
                 pending, wait_ms = [*pending, *repeated], min(wait_ms, due_ms)
@@ -535,6 +546,13 @@ class JournalChannels:
     def note_read(self, votes: Tally[Any]) -> None:
         lineage, is_complete = votes.lineage()
         self.read_lineage = lineage if is_complete else UNKNOWN
+
+
+def _tally_of(replies: Replies, needed: int, groups: Sequence[Collection[str]]) -> Tally[Any]:
+    for future in replies.values():
+        # This must happen before the first await: the caller may be cancelled while waiting.
+        future.add_done_callback(_ignore_failure)
+    return Tally(list(replies), needed, groups)
 
 
 def is_decided(votes: Tally[Any]) -> bool:

@@ -9,13 +9,21 @@ from collections.abc import Mapping
 from enum import Enum, auto
 from typing import Self, TypeVar
 
-from hdfsd.base.errors import RemoteFault
+from hdfsd.base.errors import QuorumLost, RemoteFault
 from hdfsd.storage.journal_members import OUTDATED
 
 K = TypeVar("K")
 
 ALREADY_PROMISED = "<= last promise"
 """The part of a JournalNode's refusal of newEpoch that Hadoop's has too."""
+
+
+class Stalled(QuorumLost):
+    """A step gave up on silent journals, because the others may form a quorum in a new epoch."""
+
+
+class ShortRecovery(QuorumLost):
+    """A recovery would drop durable edits, which a journal outside its quorum may still have."""
 
 
 class Refusal(Enum):

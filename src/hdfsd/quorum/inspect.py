@@ -13,7 +13,7 @@ from itertools import pairwise
 
 from hdfsd.base.ids import Epoch, NodeId, StorageInfo, TxId
 from hdfsd.editlog.segment_check import SegmentReport
-from hdfsd.quorum.tally import majority
+from hdfsd.quorum.voters import majority
 
 
 class Severity(Enum):

@@ -6,12 +6,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from hdfsd.base.errors import JournalNotFormatted, QuorumLost
+from hdfsd.base.errors import JournalNotFormatted
 from hdfsd.base.ids import NodeId, TxId
 from hdfsd.quorum import durable_edits
 from hdfsd.quorum.channels import JournalChannels
 from hdfsd.quorum.durable_edits import RemoteSegment
-from hdfsd.quorum.tally import VoteResult
 from hdfsd.wire.messages import qjournal
 
 LAST_ANSWERS_MS = 500
@@ -37,9 +36,7 @@ async def read_manifests(
     timeout_ms = channels.settings.select_streams_ms
     replies = channels.read_all("getEditLogManifest", request, timeout_ms)
     votes = await channels.collect_majority(replies, timeout_ms)
-    if votes.verdict is not VoteResult.WON:
-        silent = f"no answer in {timeout_ms} ms"
-        raise QuorumLost(f"getEditLogManifest({since_txid})", votes.reasons(silent))
+    votes.require(f"getEditLogManifest({since_txid})", timeout_ms)
     count_max = channels.settings.sizes.manifest_segments if first_only else None
     if in_progress_ok:
         # One copy proves a finalized segment; the others are read if that copy is damaged.

@@ -10,7 +10,7 @@ from hdfsd.base.ids import Address, StorageInfo, TxId
 from hdfsd.config.nameservices import JOURNAL_RESOLUTION, SHARED_EDITS
 from hdfsd.quorum import eras
 from hdfsd.quorum.seats import is_vacant
-from hdfsd.quorum.tally import majority
+from hdfsd.quorum.voters import majority
 from hdfsd.storage.journal_members import (
     Membership,
     NodeStatus,

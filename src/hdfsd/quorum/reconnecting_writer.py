@@ -25,15 +25,17 @@ from hdfsd.base.errors import QuorumLost, ensure
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Epoch, NamespaceInfo, TxId
 from hdfsd.editlog.frames import offset_of
 from hdfsd.ports.journal import JournalHealth
-from hdfsd.quorum.takeover import PATIENCE_MS, RETRY_S
+from hdfsd.quorum.stalls import RETRY_S
+from hdfsd.quorum.takeover_machine import STALL_MS
 from hdfsd.quorum.writer import QuorumWriter
+from hdfsd.quorum.writer_state import WrittenLog
 
 log = logging.getLogger(__name__)
 
 EPOCH_PAUSE_S_MAX = 1.0
 """The longest pause between two epochs in which the same step fails."""
 CALM_S = 120
-"""How long the patience stays doubled after a stall. A returned journal may answer and still be
+"""How long `stall_ms` stays doubled after a stall. A returned journal may answer and still be
 unable to write. Each new epoch then only adds work for the slow journal that is needed."""
 
 
@@ -80,7 +82,7 @@ class ReconnectingWriter:
         self._make_writer = make_writer
         self._timeout_ms = timeout_ms
         self._writer = make_writer()
-        self._writer.patience_ms = PATIENCE_MS
+        self._writer.stall_ms = STALL_MS
         self._calm_timer: asyncio.TimerHandle | None = None
         self._layout_version = NAMENODE_LAYOUT_VERSION
         self._segment_first = TxId(0)
@@ -247,7 +249,7 @@ class ReconnectingWriter:
                 _finish(self._pending.popleft(), why)
             raise why from lost
         self._writer, self._recovering = writer, None
-        self._pass_patience(former)
+        self._pass_stall_time(former)
         self._replaced.set()
         log.warning(
             "a majority of the JournalNodes is back: writing continues in epoch %d after txid %d",
@@ -258,13 +260,13 @@ class ReconnectingWriter:
             self._send(batch)
         await former.close()
 
-    def _pass_patience(self, former: QuorumWriter) -> None:
+    def _pass_stall_time(self, former: QuorumWriter) -> None:
         def reset() -> None:
-            self._writer.patience_ms = PATIENCE_MS
+            self._writer.stall_ms = STALL_MS
 
-        self._writer.patience_ms = former.patience_ms
+        self._writer.stall_ms = former.stall_ms
         if former.has_stalled:
-            self._writer.patience_ms = min(2 * (former.patience_ms or 0), self._timeout_ms // 2)
+            self._writer.stall_ms = min(2 * (former.stall_ms or 0), self._timeout_ms // 2)
             if self._calm_timer is not None:
                 self._calm_timer.cancel()
             self._calm_timer = asyncio.get_running_loop().call_later(CALM_S, reset)
@@ -278,10 +280,8 @@ class ReconnectingWriter:
             writer.reached_txid = self._first_pending_txid - 1
             try:
                 last = await writer.recover(successor_of=epoch, timeout_ms=left_ms)
-                if self._is_predecessors(last):
-                    log.error(
-                        "the recovery kept transactions of an earlier writer, up to txid %d", last
-                    )
+                if objection := self._written().objection_to(last, writer.own_lineage):
+                    log.error("%s", objection)
                     await writer.close()
                     break
                 self._complete_durable(last)
@@ -311,20 +311,12 @@ class ReconnectingWriter:
     def _first_pending_txid(self) -> TxId:
         return self._pending[0].first_txid if self._pending else self._next_txid
 
-    def _is_predecessors(self, last_txid: TxId) -> bool:
-        """Returns whether the recovery kept transactions of an earlier writer.
-
-        Until a majority has our first transaction, a recovery may keep unacknowledged transactions
-        that an earlier writer left on another journal. This NameNode has not applied them. Our
-        first batch can't be mistaken for them: it holds only the start of the segment, as theirs
-        does.
-        """
-        return self._first_pending_txid == self._first_own_txid and last_txid >= self._next_txid
+    def _written(self) -> WrittenLog:
+        durable, sent = self._first_pending_txid - 1, self._next_txid - 1
+        return WrittenLog(self._first_own_txid, durable, sent, self._writer.own_lineage)
 
     def _complete_durable(self, last_txid: TxId) -> None:
         """Completes the batches that the recovery found, and trims one that was partly written."""
-        known = self._first_pending_txid
-        ensure("P1", known - 1 <= last_txid < self._next_txid, known, last_txid, self._next_txid)
         while self._pending and self._pending[0].last_txid <= last_txid:
             _finish(self._pending.popleft(), None)
         if self._pending and self._pending[0].first_txid <= last_txid:

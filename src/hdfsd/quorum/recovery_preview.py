@@ -15,7 +15,7 @@ from hdfsd.base.errors import InvariantBroken
 from hdfsd.base.ids import Epoch, NodeId, TxId
 from hdfsd.quorum import recovery, writer_state
 from hdfsd.quorum.inspect import AcceptedRecovery, JournalContent
-from hdfsd.quorum.tally import majority
+from hdfsd.quorum.voters import majority
 
 ENUMERATED_MAX = 9
 """Up to this number of journals, every majority is tried."""

@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from hdfsd.base.errors import QuorumLost
 from hdfsd.base.ids import Epoch, NodeId, TxId
 from hdfsd.quorum.durable_edits import RemoteSegment
-from hdfsd.quorum.tally import majority
+from hdfsd.quorum.voters import majority
 
 RESTORED_EPOCH = Epoch(1 << 40)
 """The promise of a journal that was restored and has had no writer since. It also deposes a writer

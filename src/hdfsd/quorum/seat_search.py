@@ -14,7 +14,7 @@ from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.quorum import seats
 from hdfsd.quorum.seats import Seating, Sighting
-from hdfsd.quorum.tally import majority
+from hdfsd.quorum.voters import majority
 from hdfsd.rpc.client import RpcClient
 from hdfsd.storage.journal_members import Membership, identity_in, newest, record_in, size_in
 from hdfsd.wire.messages import qjournal

@@ -3,21 +3,17 @@ or impossible."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence, Set
 from enum import Enum
-from typing import Generic, TypeVar
+from typing import Generic, NamedTuple, TypeVar
 
+from hdfsd.base.errors import QuorumLost
 from hdfsd.base.ids import NodeId, TxId
 from hdfsd.quorum import eras
+from hdfsd.quorum.voters import Voters, majority
 from hdfsd.storage.lineage import UNKNOWN, Lineage, diverged, newest_lineage
 
 T = TypeVar("T")
-
-
-def majority(total: int) -> int:
-    """Returns the smallest number of `total` members such that any two groups of that size
-    overlap."""
-    return total // 2 + 1
 
 
 def committed(acked: Sequence[TxId]) -> TxId:
@@ -42,6 +38,15 @@ def outvoted(pasts: Mapping[T, tuple[int | None, Lineage]]) -> list[T]:
     return found + diverged({j: lineage for j, (_, lineage) in pasts.items() if j not in found})
 
 
+class Progress(NamedTuple):
+    """What is known about the journals while a request is late."""
+
+    served: Set[NodeId]
+    failures: Mapping[NodeId, str]
+    alive: Set[NodeId]
+    """The journals that answer a probe."""
+
+
 class VoteResult(Enum):
     PENDING = "pending"
     WON = "won"
@@ -60,7 +65,7 @@ class Tally(Generic[T]):
     ) -> None:
         """Creates a tally that is won with `needed` answers, by default those of a majority. With
         `groups`, it needs a majority of each of them instead."""
-        self._groups = groups
+        self._voters = Voters(groups) if groups else None
         assert len(set(journals)) == len(journals)
         self._journals = tuple(journals)
         self._needed = majority(len(journals)) if needed is None else needed
@@ -107,13 +112,16 @@ class Tally(Generic[T]):
     def verdict(self) -> VoteResult:
         if self.is_won_without(()):
             return VoteResult.WON
-        if self.complete:
-            return VoteResult.LOST
-        if self._groups:
-            return self._joint_verdict()
-        if len(self._failures) > len(self._journals) - self._needed:
+        if self.complete or not self.is_quorum(self._journals - self._failures.keys()):
             return VoteResult.LOST
         return VoteResult.PENDING
+
+    def require(self, what: str, timeout_ms: int = 0) -> Mapping[NodeId, T]:
+        """Returns the answers, or raises QuorumLost if they are too few after `timeout_ms`."""
+        if self.verdict is not VoteResult.WON:
+            silent = f"no answer in {timeout_ms} ms" if timeout_ms else "no answer"
+            raise QuorumLost(what, self.reasons(silent))
+        return self.answers
 
     def is_won_without(self, left_out: Collection[NodeId]) -> bool:
         """Returns whether the answers of the other journals are enough."""
@@ -121,16 +129,7 @@ class Tally(Generic[T]):
 
     def is_quorum(self, counted: Collection[NodeId]) -> bool:
         """Returns whether the answers of these journals would be enough."""
-        if self._groups:
-            return all(sum(j in g for j in counted) >= majority(len(g)) for g in self._groups)
-        return len(counted) >= self._needed
-
-    def _joint_verdict(self) -> VoteResult:
-        if any(
-            len(g) - sum(j in g for j in self._failures) < majority(len(g)) for g in self._groups
-        ):
-            return VoteResult.LOST
-        return VoteResult.PENDING
+        return self._voters.is_quorum(counted) if self._voters else len(counted) >= self._needed
 
     @property
     def complete(self) -> bool:

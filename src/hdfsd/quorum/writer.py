@@ -5,13 +5,11 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Mapping, Sequence, Set
 from typing import Any
 
-from hdfsd.base.deadlines import Deadline
+from hdfsd.base.deadlines import TICK_MS, Deadline
 from hdfsd.base.errors import (
-    HdfsdError,
     IOFault,
     JournalNotFormatted,
     LinkError,
@@ -23,13 +21,16 @@ from hdfsd.ports.journal import JournalHealth
 from hdfsd.quorum import takeover, tally
 from hdfsd.quorum.channel import EncodedBatch, JournalChannel
 from hdfsd.quorum.channels import JournalChannels, Repeatable, Replies
+from hdfsd.quorum.failures import Stalled
 from hdfsd.quorum.member_record import MemberRecord
 from hdfsd.quorum.rejoin import RejoinBackoff
-from hdfsd.quorum.takeover import RETRY_S
+from hdfsd.quorum.stalls import RETRY_S, Outcomes, StallWatch
+from hdfsd.quorum.takeover_machine import Takeover
+from hdfsd.quorum.tally import Progress
 from hdfsd.quorum.writer_state import PendingBatch, WriterState
 from hdfsd.rpc.client import Waiter
 from hdfsd.storage.journal_members import Membership, attach
-from hdfsd.storage.lineage import UNKNOWN
+from hdfsd.storage.lineage import UNKNOWN, Lineage
 from hdfsd.wire.messages import qjournal
 from hdfsd.wire.storage_info import namespace_message
 
@@ -39,10 +40,6 @@ IDLE_HEARTBEAT_S = 1.0
 """The idle time after which the journals are sent the newest committed txid."""
 REFUSED_S = 2.0
 """The pause before a journal that answers but can't take part is tried again."""
-SILENT_MS = 600
-"""The time in which a JournalNode must accept a connection, or else a returned one replaces it."""
-TAKEOVER_ATTEMPTS = 8
-"""The number of epochs that one takeover may use. The patience doubles each time, up to 128 s."""
 
 
 class QuorumWriter:
@@ -56,7 +53,7 @@ class QuorumWriter:
         """During a change of the JournalNodes, this function decides whether the next segment goes
         to the new set. It gets the txids of the last segment, and the replies to its
         finalization."""
-        self.patience_ms: int | None = None
+        self.stall_ms: int | None = None
         """How long a request waits for silent journals if a new epoch could use returned ones
         instead. The writer then ends with Stalled (Q7). Only an owner that replaces a lost writer
         sets this; None means that the request waits until its time-out."""
@@ -88,9 +85,13 @@ class QuorumWriter:
         return self._state.epoch
 
     @property
+    def own_lineage(self) -> Lineage:
+        return self._channels.lineage
+
+    @property
     def has_stalled(self) -> bool:
-        """Whether this writer has ended because a request waited longer than `patience_ms`."""
-        return isinstance(self._lost, takeover.Stalled)
+        """Whether this writer has ended because a request waited longer than `stall_ms`."""
+        return isinstance(self._lost, Stalled)
 
     @property
     def committed_txid(self) -> TxId:
@@ -103,59 +104,18 @@ class QuorumWriter:
         then has `timeout_ms` to come back, and no other writer may have a later epoch.
         """
         self._state.begin_recovery()
-        self._channels.needs_witnesses = successor_of is None
+        machine = Takeover(successor_of, self.reached_txid)
         try:
-            epoch, last = await self._take_over(successor_of, timeout_ms)
+            await takeover.TakeoverDriver(machine, self._channels, self.members, timeout_ms).run()
         except QuorumLost as error:
             self._lose(error, logging.ERROR if successor_of is None else logging.INFO)
             raise
-        self._state.recovered(epoch, last)
-        self._use_members(last)
-        return last
-
-    async def _take_over(self, successor_of: Epoch | None, timeout_ms: int) -> tuple[Epoch, TxId]:
-        """Repeats the takeover while another choice of journals may help. Each attempt needs a new
-        epoch, because an epoch may propose only one copy (Q2)."""
-        channels, patience_ms = self._channels, takeover.PATIENCE_MS
-        without: set[NodeId] = set()
-        predecessor = None
-        for attempts_left in reversed(range(TAKEOVER_ATTEMPTS)):
-            try:
-                epoch, newest = await takeover.new_epoch(
-                    channels, successor_of, timeout_ms, patience_ms
-                )
-                self.promised_epoch = successor_of = epoch
-                timeout_ms = channels.settings.journal_state_ms
-                # The promises of a further epoch describe this writer instead of its predecessor.
-                channels.former_writer = predecessor = predecessor or channels.former_writer
-                return epoch, await self._recover(epoch, newest, without, patience_ms)
-            except takeover.UnusableSource as error:
-                without.add(error.source)
-                if not attempts_left or len(channels.by_journal) - len(without) < channels.majority:
-                    raise
-                log.warning(
-                    "the recovery is repeated without the copy of %s: %s", error.source, error
-                )
-            except takeover.Stalled as error:
-                if not attempts_left:
-                    raise
-                log.warning("the takeover is repeated in a new epoch: %s", error)
-            patience_ms *= 2
-        raise AssertionError("the last attempt returns or raises")
-
-    async def _recover(
-        self, epoch: Epoch, newest: TxId | None, without: Collection[NodeId], patience_ms: int
-    ) -> TxId:
-        log.info(
-            "epoch %s established; the newest segment starts at txid %s", epoch, newest or "(none)"
-        )
-        await self.members.take_over(epoch)
-        if newest is None:
-            await takeover.confirm_epoch(self._channels)
-            return TxId(0)
-        return await takeover.recover_segment(
-            self._channels, newest, without, patience_ms, self.reached_txid
-        )
+        finally:
+            if machine.own_epoch and machine.own_epoch != successor_of:
+                self.promised_epoch = machine.own_epoch
+        self._state.recovered(machine.epoch, machine.last_txid)
+        self._use_members(machine.last_txid)
+        return machine.last_txid
 
     def _use_members(self, last: TxId) -> None:
         """Directs the next segment to the current members."""
@@ -232,12 +192,7 @@ class QuorumWriter:
     async def confirm(self) -> None:
         self._check_not_lost()
         timeout_ms = self._channels.settings.write_ms
-        await self._require_majority("heartbeat", self._heartbeats(timeout_ms), timeout_ms)
-
-    def _heartbeats(self, timeout_ms: int) -> Replies:
-        return self._channels.request_all(
-            "heartbeat", lambda info: qjournal.HeartbeatRequestProto(reqInfo=info), timeout_ms
-        )
+        await self._require_majority("heartbeat", self._channels.heartbeats(timeout_ms), timeout_ms)
 
     async def finalize_segment(self, first_txid: TxId, last_txid: TxId) -> None:
         self._check_not_lost()
@@ -290,7 +245,7 @@ class QuorumWriter:
         only a majority, and discardSegments bypasses the queues. A request that arrived after it
         would give a slow journal the discarded segment or the old committed txid again."""
         timeout_ms = self._channels.settings.operations_ms
-        votes = await self._channels.collect(self._heartbeats(timeout_ms), timeout_ms)
+        votes = await self._channels.collect(self._channels.heartbeats(timeout_ms), timeout_ms)
         if not votes.complete:
             reasons = votes.reasons(f"no answer in {timeout_ms} ms")
             raise QuorumLost("discardSegments needs all JournalNodes", reasons)
@@ -372,19 +327,7 @@ class QuorumWriter:
             watch.result()
             log.info("%s is back and can take part in a new segment", watches[watch])
             self._rejoin_backoff.record_roll(watches[watch], self._channels.clock.now_ms())
-        if done:
-            await self._leave_silent_journals(len(done))
         return bool(done)
-
-    async def _leave_silent_journals(self, returned: int) -> None:
-        """Stops waiting for silent journals if only the returned ones can complete a majority. The
-        open segment can't be finalized then, so quorum.reconnecting_writer has to recover it."""
-        used = [channel for channel in self._journals if not channel.needs_segment.is_set()]
-        found = await asyncio.gather(*(channel.is_reachable(SILENT_MS) for channel in used))
-        if sum(found) < self._channels.majority <= sum(found) + returned:
-            for channel, is_reachable in zip(used, found, strict=True):
-                if not is_reachable:
-                    await channel.abandon("it is unreachable, and another JournalNode is back")
 
     async def _until_returned(self, channel: JournalChannel) -> None:
         """Waits until a journal that may lack part of the open segment could join a new segment."""
@@ -411,62 +354,27 @@ class QuorumWriter:
             return REFUSED_S
         if state.lastPromisedEpoch > self.epoch:
             return REFUSED_S
-        in_sync = sum(not c.needs_segment.is_set() for c in self._journals)
-        if in_sync < channels.majority:
+        in_sync = [one.journal for one in self._journals if not one.needs_segment.is_set()]
+        if not channels.voters.is_quorum(in_sync):
             return 0  # The next write needs this journal.
         wait_ms = self._rejoin_backoff.wait_ms(channel.journal, channels.clock.now_ms())
         return min(wait_ms / 1000, RETRY_S)
 
-    async def _end_if_stalled(
-        self, what: str, outcome: Callable[[JournalChannel], bool | None]
-    ) -> None:
-        """Ends this writer if a request waits for silent journals, although those that have failed
-        are back and would complete a majority. They can take part only after a recovery, which also
-        shows if another writer has taken over. A journal that is stuck in the last recovery counts
-        as failed. `outcome` returns whether a journal has carried the request out,
-        or None while it is silent."""
-        if self.patience_ms is None:
-            return
-        await asyncio.sleep(self.patience_ms / 1000)
-        probes: dict[JournalChannel, asyncio.Task[None]] = {}
-        try:
-            while True:
-                for channel in self._journals:
-                    needs_epoch = outcome(channel) is False or channel.is_recovering
-                    if needs_epoch and channel not in probes:
-                        probes[channel] = asyncio.ensure_future(self._until_answering(channel))
-                back = [channel for channel, probe in probes.items() if probe.done()]
-                served = [channel for channel in self._journals if outcome(channel)]
-                if len(served) < self._channels.majority <= len({*served, *back}):
-                    break
-                await asyncio.sleep(RETRY_S)
-        finally:
-            for probe in probes.values():
-                probe.cancel()
-        reasons = {
-            str(channel.journal): "it is back" if channel in back else "no answer"
-            for channel in self._journals
-            if channel not in served
-        }
-        self._lose(takeover.Stalled(what, reasons), logging.WARNING)
+    def _watch(self, what: str) -> StallWatch:
+        return StallWatch(self._channels, what, self.stall_ms, self._usable_in_new_epoch)
 
-    async def _until_answering(self, channel: JournalChannel) -> None:
-        while True:
-            with suppress(HdfsdError):
-                await self._channels.journal_state(
-                    self._channels.successor_of(channel), self._channels.settings.write_ms
-                )
-                return
-            await asyncio.sleep(RETRY_S)
+    def _usable_in_new_epoch(self, progress: Progress) -> Set[NodeId]:
+        """A journal that has failed or is stuck in the last recovery needs a new recovery."""
+        stuck = {channel.journal for channel in self._journals if channel.is_recovering}
+        return progress.served | (progress.alive & stuck.union(progress.failures))
 
-    def _watch_for_stall(self, batch: PendingBatch[Waiter]) -> None:
-        def outcome(channel: JournalChannel) -> bool | None:
-            if channel.acked_txid >= batch.last_txid:
-                return True
-            return False if channel.out_of_sync else None
+    async def _watch_batch(self, batch: PendingBatch[Waiter]) -> None:
+        def outcomes() -> Outcomes:
+            served = {one.journal for one in self._journals if one.acked_txid >= batch.last_txid}
+            return served, {c.journal: c.out_of_sync for c in self._journals if c.out_of_sync}
 
-        what = f"write of txns {batch.first_txid}-{batch.last_txid}"
-        self._stall_watch = asyncio.ensure_future(self._end_if_stalled(what, outcome))
+        watch = self._watch(f"write of txns {batch.first_txid}-{batch.last_txid}")
+        self._lose(await watch.until_stalled(outcomes, self._channels.settings.write_ms, TICK_MS))
 
     def _end_stall_watch(self) -> None:
         if self._stall_watch is not None:
@@ -492,8 +400,8 @@ class QuorumWriter:
         newest = state.newest
         if newest is None or self._lost is not None:
             return
-        unable = [c for c in journals if c.out_of_sync and c.acked_txid < newest.last_txid]
-        if len(journals) - len(unable) < self._channels.majority:
+        unable = {c.journal for c in journals if c.out_of_sync and c.acked_txid < newest.last_txid}
+        if unable and not self._channels.voters.is_quorum(self._channels.voters.all - unable):
             self._lose(QuorumLost(f"write of txns up to {newest.last_txid}", self._reasons()))
 
     def _reasons(self) -> Mapping[str, str]:
@@ -507,7 +415,7 @@ class QuorumWriter:
         """Stops the writer for good and fails all waiting batches."""
         if self._lost is not None:
             return
-        log.log(level, "%s", error)
+        log.log(min(level, logging.WARNING) if isinstance(error, Stalled) else level, "%s", error)
         self._lost = error
         for waiter in self._state.lose():
             if not waiter.done():
@@ -519,25 +427,12 @@ class QuorumWriter:
 
     async def _require_majority(self, what: str, replies: Replies, timeout_ms: int) -> None:
         """Waits for the replies of a majority. A failure ends this writer."""
-
-        def outcome(channel: JournalChannel) -> bool | None:
-            reply = replies.get(channel.journal)
-            if reply is None or not reply.done():
-                return None
-            return not reply.cancelled() and reply.exception() is None
-
-        watch = asyncio.ensure_future(self._end_if_stalled(what, outcome))
         try:
-            votes = await self._channels.collect_majority(
-                replies, timeout_ms, what=what, gives_up=lambda _: self._lost is not None
-            )
-        finally:
-            watch.cancel()
-        if votes.verdict is not tally.VoteResult.WON:
+            await self._watch(what).require_quorum(replies, timeout_ms, lambda: bool(self._lost))
+        except QuorumLost as error:
             self._check_not_lost()
-            error = QuorumLost(what, votes.reasons(f"no answer in {timeout_ms} ms"))
             self._lose(error)
-            raise error
+            raise
 
     def _check_deadline(self) -> None:
         """Enforces the time limit of the oldest batch; runs while batches are waiting."""
@@ -546,7 +441,7 @@ class QuorumWriter:
         if oldest is not self._deadline_batch:
             self._end_stall_watch()
         elif oldest is not None and self._stall_watch is None:
-            self._watch_for_stall(oldest)
+            self._stall_watch = asyncio.ensure_future(self._watch_batch(oldest))
         if oldest is None:
             self._deadline = self._deadline_batch = None
             return

@@ -6,12 +6,12 @@ count toward a quorum of witnesses.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.quorum.channels import JournalChannels
-from hdfsd.quorum.tally import Tally, majority
+from hdfsd.quorum.tally import Tally
 from hdfsd.storage.journal_members import LAST_TXID, WRITER_SILENCE, details_in
 from hdfsd.wire.messages import qjournal
 
@@ -29,8 +29,7 @@ async def ask_silence(
     remaining JournalNodes get LAST_ANSWERS_MS. With None, all JournalNodes are awaited."""
 
     def quorum_ms(votes: Tally[Any]) -> int | None:
-        groups = [[*map(str, nodes)] for nodes in channels.membership.quorums]
-        return _confirmed_ms(_reported(votes), groups)
+        return channels.voters.reached(_reported(votes))
 
     def suffices(votes: Tally[Any]) -> bool:
         found_ms = quorum_ms(votes)
@@ -56,7 +55,7 @@ async def ask_last_txid(channels: JournalChannels, timeout_ms: int) -> int | Non
     async def ask() -> int | None:
         replies = channels.read_all("isFormatted", qjournal.IsFormattedRequestProto(), CALL_MS)
         votes = await channels.collect_majority(replies, timeout_ms)
-        if len(votes.answers) < channels.majority:
+        if not channels.voters.is_quorum(votes.answers):
             return None
         return max(_reported(votes, LAST_TXID).values(), default=0)
 
@@ -69,14 +68,3 @@ async def ask_last_txid(channels: JournalChannels, timeout_ms: int) -> int | Non
 def _reported(votes: Tally[Any], detail: str = WRITER_SILENCE) -> dict[str, int]:
     found = {j: details_in(answer).get(detail) for j, answer in votes.answers.items()}
     return {journal: value for journal, value in found.items() if isinstance(value, int)}
-
-
-def _confirmed_ms(silent_ms: Mapping[str, int], groups: Collection[Collection[str]]) -> int | None:
-    """Returns the longest time for which a majority of every group has been silent."""
-    confirmed = []
-    for group in groups:
-        times = sorted((silent_ms[j] for j in group if j in silent_ms), reverse=True)
-        if len(times) < majority(len(group)):
-            return None
-        confirmed.append(times[majority(len(group)) - 1])
-    return min(confirmed)

@@ -15,7 +15,7 @@ from dataclasses import replace
 
 from hdfsd.base.errors import LinkError, RemoteFault
 from hdfsd.base.ids import Address
-from hdfsd.quorum.tally import majority
+from hdfsd.quorum.voters import majority
 from hdfsd.rpc.client import RpcClient
 from hdfsd.sim import cluster_seeds
 from hdfsd.sim.cluster import JOURNALNODES, RPC_PORT, USER

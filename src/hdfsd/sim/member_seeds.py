@@ -17,7 +17,7 @@ from hdfsd.base.errors import IOFault, QuorumLost
 from hdfsd.base.ids import Address, TxId
 from hdfsd.journal import layout
 from hdfsd.quorum.member_change import MemberChanges, Roll
-from hdfsd.quorum.tally import majority
+from hdfsd.quorum.voters import majority
 from hdfsd.quorum.writer import QuorumWriter
 from hdfsd.sim import journal_seeds
 from hdfsd.sim.checkers import InvariantChecker, Violation, copies

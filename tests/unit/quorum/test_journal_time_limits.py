@@ -76,9 +76,9 @@ async def test_a_writer_waits_twice_as_long_after_each_stall_until_a_calm_time(
         quorum.disturb("2", "heartbeat", SILENT)
         quorum.disturb("3", "heartbeat")
         quorum.disturb("2", "new_epoch", quorum.faults.clear)
-        probes_s = quorum.arrivals("3", "get_journal_state")
+        epochs_s = quorum.arrivals("3", "new_epoch")
         await writer.confirm()
-        assert probes_s[0] == pytest.approx(wait_s, abs=0.002)
+        assert epochs_s[0] == pytest.approx(wait_s, abs=0.005)
 
 
 @simulated
@@ -93,18 +93,16 @@ async def test_a_takeover_doubles_its_wait_in_each_epoch_until_the_time_out(quor
     assert quorum.hosted("1").acceptor.state.promised == 3
 
 
-@pytest.mark.parametrize(("delay_s", "period_s"), [(0, 0.5), (SILENT, 1)])
+@pytest.mark.parametrize("delay_s", [0, SILENT])
 @simulated
-async def test_a_slow_recovery_keeps_checking_its_source(
-    quorum: Quorum, delay_s: float, period_s: float
-) -> None:
+async def test_a_slow_recovery_keeps_checking_its_source(quorum: Quorum, delay_s: float) -> None:
     await quorum.writer(5)
     quorum.disturb("3", "prepare_recovery")
     quorum.disturb("23", "accept_recovery", 2.8)
-    quorum.disturb("3", "is_formatted", delay_s)
-    checks_s = quorum.arrivals("1", "is_formatted")
+    quorum.disturb("3", "get_journal_state", delay_s)
+    checks_s = quorum.arrivals("1", "get_journal_state")
     await quorum.journal().recover()
-    assert pauses(checks_s[:3]) == [period_s] * 2
+    assert pauses(checks_s[1:4]) == [0.5] * 2
 
 
 @pytest.mark.parametrize(

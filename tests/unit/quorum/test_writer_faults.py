@@ -178,8 +178,9 @@ async def test_a_returned_journal_is_reported_and_joins_the_next_segment(
     assert not returned.done()
     await quorum.start("3")
     await returned
-    assert [row.in_sync for row in writer.health()] == [True, not silent, False]
-    await roll(writer, 301)
+    assert not writer.health()[2].in_sync
+    with takes(1 if silent else 0, 0.1):
+        await roll(writer, 301)
     await write(writer, 308)
     await pause()
     assert writer.health()[2].acked_txid == 308
@@ -270,8 +271,11 @@ async def test_silent_journals_are_left_only_if_a_returned_one_completes_a_major
     writer = await quorum.writer()
     quorum.power_off(silent)
     await quorum.start(returned)
+    writer.stall_ms = 1000
     await writer.journal_returned()
-    assert [row.in_sync for row in writer.health()[-len(silent) :]] == [not is_left] * len(silent)
+    with takes(1 if is_left or len(silent) == 1 else 20, 1.1), suppress(QuorumLost):
+        await write(writer, 1)
+    assert (writer.has_stalled, writer.committed_txid) == (is_left, len(silent) == 1)
 
 
 @pytest.mark.parametrize("size", [6, 7, 8])
@@ -290,7 +294,7 @@ async def test_a_journal_may_lag_by_the_size_of_its_queue(quorum: Quorum, size: 
 async def test_a_stalled_write_names_the_silent_and_the_returned_journals(quorum: Quorum) -> None:
     await quorum.resize("12345")
     writer = await quorum.writer(300)
-    writer.patience_ms = 700
+    writer.stall_ms = 700
     quorum.disturb("3", "journal", SILENT)
     quorum.disturb("45", "journal")
     with takes(1.5, 0.8), pytest.raises(QuorumLost, match="301-301") as caught:

@@ -31,9 +31,9 @@ from hdfsd.namespace.histories import history_of, ops_to_repeat
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import Disk
 from hdfsd.ports.journal import JournalWriter
+from hdfsd.quorum.failures import ShortRecovery
 from hdfsd.quorum.former_writer import FormerWriter
 from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
-from hdfsd.quorum.takeover import ShortRecovery
 from hdfsd.rpc.client import RpcClient
 from hdfsd.storage.lineage import Lineage
 from hdfsd.storage.name_version import written_layout

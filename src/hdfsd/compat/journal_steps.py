@@ -1,0 +1,73 @@
+"""Driver. The parts of a takeover and of a channel that earlier releases offered separately."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Collection
+
+from hdfsd.base.errors import JournalOutOfSync, QuorumLost
+from hdfsd.base.ids import Epoch, NodeId, TxId
+from hdfsd.quorum.channel import JournalChannel
+from hdfsd.quorum.channels import JournalChannels
+from hdfsd.quorum.failures import Refusal, refusers
+from hdfsd.quorum.member_record import MemberRecord
+from hdfsd.quorum.takeover import TakeoverDriver
+from hdfsd.quorum.takeover_machine import STALL_MS, Step, Takeover
+from hdfsd.transfer.probes import answers
+
+OUTDATED_RETRIES, SILENT_MS = 4, 600
+
+
+class UnusableSource(QuorumLost):
+    """A recovery has failed because the journals could not fetch the chosen copy."""
+
+    def __init__(self, lost: QuorumLost, source: NodeId) -> None:
+        super().__init__(lost.what, lost.reasons)
+        self.source = source
+
+
+async def new_epoch(
+    channels: JournalChannels,
+    successor_of: Epoch | None,
+    timeout_ms: int,
+    patience_ms: int = STALL_MS,
+) -> tuple[Epoch, TxId | None]:
+    machine = Takeover(successor_of)
+    machine.stall_ms = patience_ms
+    driver = TakeoverDriver(machine, channels, MemberRecord(channels), timeout_ms)
+    await driver.run(until=Step.STORE_MEMBERS)
+    return machine.epoch, machine.first_txid or None
+
+
+async def recover_segment(
+    channels: JournalChannels,
+    first_txid: TxId,
+    without: Collection[NodeId] = (),
+    patience_ms: int = STALL_MS,
+) -> TxId:
+    machine = Takeover()
+    machine.step, machine.first_txid, machine.stall_ms = Step.STORE_MEMBERS, first_txid, patience_ms
+    machine.lineage, machine.former_writer = channels.lineage, channels.former_writer
+    machine.bad_sources.update(without)
+    machine.on_members_stored(channels.voters)
+    driver = TakeoverDriver(machine, channels, MemberRecord(channels))
+    try:
+        while machine.step is not Step.DONE:
+            await driver.take_step()
+    except QuorumLost as lost:
+        if machine.decision.source and refusers(lost.reasons, Refusal.FETCH_FAILED):
+            raise UnusableSource(lost, machine.decision.source) from None
+        raise
+    return machine.last_txid
+
+
+async def is_reachable(self: JournalChannel, within_ms: int) -> bool:
+    return await answers(self._network, self.address, within_ms, in_process=False)
+
+
+async def abandon(self: JournalChannel, reason: str) -> None:
+    self._mark_out_of_sync(reason, self._generation)
+    unsent, self._waiting = self._waiting, deque()
+    for request in unsent:
+        request.set_exception(JournalOutOfSync(reason))
+    await self._client.disconnect(reason)
