@@ -85,21 +85,14 @@ METRICS: Mapping[str, str] = {
 }
 MESSAGES: Mapping[str, str] = {
     "`… is in use by PID@HOST: stop that daemon first`": "directory-in-use",
-    "`NameNode is not formatted: …/current/VERSION does not exist`": "namenode-not-formatted",
     "`Access denied for user root. Superuser privilege is required`": OF_A_COMMAND,
-    "`Inconsistent checkpoint fields. … holds checkpoints of the namespace X, but the NameNode has"
-    " Y`": "directories-of-two-clusters",
-    "`… has transactions up to N, but the NameNode only up to M: it was restored from an older"
-    " copy`": "secondary-unreachable",
     "`Journal Storage Directory … not formatted`": "journalnode-unformatted",
-    "`Incompatible clusterIDs in …`": "directories-of-two-clusters other-cluster",
     "`another writer, of epoch N, has replaced epoch M`": NO_FAULT,
     "`write: another writer has taken over: … the ledger is fenced`, `NN has become the writer"
     " after NN`": NO_FAULT,
     "`Not enough non-faulty bookies available: …`": "few-bookies",
     "`there is no BookKeeper at /ledgers: …`": "few-bookies",
     "`no answer within 20000 ms`, `still no answer: process N waits for it`": "directory-hangs",
-    "`the edits of this NameNode are in …, but …`": "edits-elsewhere",
     "`its edits were moved to …`; on Hadoop's NameNodes an error about epoch"
     " `-9223372036854775808`, or `Cannot start an HA namenode with name dirs that need recovery`": (
         "journal-abandoned journals-differ-in-settings"
