@@ -293,3 +293,24 @@ def test_a_replica_from_the_future_waits_even_if_it_equals_its_block(world: Any)
     world.manager.reconciler.gen_stamp_seen = 1010
     world.full_report("a", blocks)
     assert [world.holders(one) for one in blocks] == [["a"], ["a"], []]
+
+
+@pytest.mark.parametrize("stamp", [1000, 1001, 1002])
+@pytest.mark.parametrize("length", [99, 100])
+def test_only_a_replica_with_the_stamp_of_its_block_ends_the_wait_for_it(world, length, stamp):
+    reconciler, pending = restored(world, []), world.manager.redundancy.pending
+    pending.expect_written(world.add_block().block_id, [world.storage("a")], world.now_ms)
+    reconciler.replica_received(world.storage("a"), world.block(0, length, stamp), None)
+    assert pending.count == (stamp != 1001)
+
+
+@pytest.mark.parametrize("rows_min", [1, 1000])
+def test_a_standby_queues_the_deletions_of_exactly_the_ids_that_it_has_not_reached(
+    worlds, rows_min
+):
+    reconciler = restored(world := worlds(active=False, column_rows_min=rows_min), [])
+    reconciler.block_id_seen, reconciler.group_id_seen = world.FIRST, GROUP_ID + 16
+    reached = [GROUP_ID, GROUP_ID + 16, GROUP_ID + 17, 0, world.FIRST - 1, world.FIRST]
+    ahead = [GROUP_ID + 32, -1, world.FIRST + 1]
+    send(world, "a", [(0, world.DELETED, one, 1001) for one in reached + ahead])
+    assert sorted(reconciler.queued_messages.block_ids) == ahead

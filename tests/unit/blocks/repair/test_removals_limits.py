@@ -85,6 +85,15 @@ def test_a_deletion_needs_a_later_heartbeat_from_a_sound_holder(worlds, other):
 
 
 @pytest.mark.usefixtures("both_ways")
+@pytest.mark.parametrize("stamp", [1000, 1001, 1002])
+def test_only_the_deletion_of_a_good_replica_waits_for_all_needed_holders(world, stamp):
+    rules, _ = lay(world, "ggg", 2)
+    rules.invalidate(node := world.storage("0").node, world.block(0, stamp=stamp))
+    world.storage("1").node.last_update_ms = world.now_ms + 1
+    assert len(rules.take_deletions(node)) == (stamp != 1001)
+
+
+@pytest.mark.usefixtures("both_ways")
 @pytest.mark.parametrize(("racks", "count"), [("122", 0), ("112", 1), ("123", 1), ("1122", 1)])
 def test_a_queued_deletion_takes_no_needed_rack(worlds, racks, count):
     world = worlds(racks={str(at): f"/{rack}" for at, rack in enumerate(racks)})
