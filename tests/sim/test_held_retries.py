@@ -135,7 +135,7 @@ async def go_on_with_the_active(pair: Pair) -> None:
     )
     await pair.proxy.call("mkdirs", MKDIRS)
     await pair.proxy.call("delete", client_namenode.DeleteRequestProto(src="/d", recursive=True))
-    await asyncio.sleep(0.05)  # The standby needs a moment to ask the active NameNode.
+    await asyncio.wait([retry], timeout=1)  # The refusal must come before the hold's limit.
     pair.kill_active()
     await asyncio.gather(retry, return_exceptions=True)
     assert not await pair.has_directory(), "/d has come back"

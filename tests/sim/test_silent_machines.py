@@ -100,9 +100,11 @@ def test_a_datanode_that_returns_gets_blocks_again() -> None:
         stage.write("/without")
         process.resume()
         stage.client.threads.sleep(11)
-        stage.write("/with")
-        stage.client.threads.sleep(0.1)  # A file may be closed before its third replica's report.
-        assert len(stage.located("/with").lastBlock.locs) == 3
+        with stage.create("/with") as writer:
+            writer.write(DATA)
+            writer.flush(sync=False)
+            # An open block lists its pipeline, whereas a closed one lists only reported replicas.
+            assert len(stage.located("/with").lastBlock.locs) == 3
 
     play(work)
 
