@@ -22,6 +22,11 @@ JOURNAL_TESTS = """
 AREAS = {
     "quorum": Area("quorum/* namenode/edits/same_history", JOURNAL_TESTS),
     "journal": Area("journal/*", JOURNAL_TESTS),
+    "lineage": Area(
+        "storage/lineage",
+        """unit/storage/test_lineage unit/namenode/*/test_*_lineage unit/journal/test_syncer_rounds
+        unit/quorum/test_journal_old_copies""",
+    ),
     "elector": Area(
         """failover/elector failover/policy failover/readiness failover/takeover/*rule
         failover/leases/observer namenode/ha/fitness namenode/ha/transition""",
