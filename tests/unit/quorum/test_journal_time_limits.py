@@ -76,9 +76,8 @@ async def test_a_writer_waits_twice_as_long_after_each_stall_until_a_calm_time(
         quorum.disturb("2", "heartbeat", SILENT)
         quorum.disturb("3", "heartbeat")
         quorum.disturb("2", "new_epoch", quorum.faults.clear)
-        epochs_s = quorum.arrivals("3", "new_epoch")
-        await writer.confirm()
-        assert epochs_s[0] == pytest.approx(wait_s, abs=0.005)
+        with takes(wait_s):
+            await writer.confirm()
 
 
 @simulated
