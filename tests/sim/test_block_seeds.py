@@ -230,9 +230,7 @@ def test_moves_keep_replicas_and_racks_while_daemons_are_killed() -> None:
 
 def test_a_backlog_of_repairs_ends_in_time_although_the_active_namenode_is_killed() -> None:
     result = run_seed(2, only=(BACKLOG,))
-    assert not result.failure
-    # The successor may order its three copies while those of the killed NameNode still run.
-    assert 3 <= result.counts["copies at once"] <= 6
+    assert (result.failure, result.counts["copies at once"]) == ("", 3)
     assert result.mix.endswith("kills active")
 
 

@@ -117,6 +117,6 @@ class BacklogRun:
             for name, server in self._cluster.datanodes.items():
                 running = server.limits.repairs.running
                 self._running_max = max(self._running_max, running)
-                if 0 < self._streams < running and not self._victim:
+                if 0 < self._streams < running:
                     raise Violation(f"P18: {name} runs {running} copies, more than {STREAMS_KEY}")
             await asyncio.sleep(POLL_S)

@@ -861,3 +861,15 @@ def test_large_reports_are_divided_and_lose_nothing(
         assert sent == [[0, 1], [0, 1], [2, 3], [4]]
 
     play(act)
+
+
+def test_a_heartbeat_that_is_due_at_once_counts_the_copies_of_the_last_reply() -> None:
+    async def act(scene: Scene) -> None:
+        vars(scene.replicas)["copy"] = lambda *_: setattr(scene.replicas, "copies_running", 1)
+        scene.one.active = True
+        scene.one.commands.append(block_command(TRANSFER, 1))
+        await scene.wait_for_beats(scene.one, 2)
+        beats = [request for name, request in scene.one.calls if name == "heartbeat"]
+        assert [beat.xmitsInProgress for beat in beats[:2]] == [0, 1]
+
+    play(act, heartbeat_interval_ms=0)
