@@ -12,6 +12,7 @@ import pytest
 from hdfsd.base.errors import StandbyError
 from hdfsd.client.proxy import NameNodeProxy
 from hdfsd.sim.cluster import Cluster
+from hdfsd.sim.ports.network import NetworkFaults
 from hdfsd.sim.ports.world import Process, SimWorld
 from hdfsd.wire.messages import client_namenode
 from tests.sim import planted
@@ -149,3 +150,28 @@ def test_a_retry_that_is_kept_undoes_a_later_call(monkeypatch: pytest.MonkeyPatc
     planted.hold_retries_until_active(monkeypatch)
     with pytest.raises(AssertionError, match="/d has come back"):
         tell(go_on_with_the_active)
+
+
+@pytest.mark.parametrize("delayed", ["the standby's question", "the retry"])
+def test_a_hedged_retry_is_withdrawn_once_it_is_answered(delayed: str) -> None:
+    """A message is delayed until the kill, so the standby never sees an active NameNode."""
+
+    async def story(pair: Pair) -> None:
+        fabric = pair.cluster.world.fabric
+        fabric.faults = NetworkFaults(slow_chance=0)
+        await pair.link.connect(deadline_ms=60_000)
+        names = ("client", pair.standby) if delayed == "the retry" else (pair.standby, pair.active)
+        source, target = map(fabric.resolve, names)
+        assert source is not None
+        assert target is not None
+        fabric.cut(source, target)
+        await pair.proxy._attempt((0, 1), "mkdirs", MKDIRS, pair.proxy.take_call_id(), 1)
+        pair.proxy._route.prefer(pair.cluster.layout.namenodes.index(pair.active))
+        await pair.proxy.call(
+            "delete", client_namenode.DeleteRequestProto(src="/d", recursive=True)
+        )
+        pair.kill_active()
+        fabric.repair_all()
+        assert not await pair.has_directory(), "/d has come back"
+
+    tell(story, "50s")

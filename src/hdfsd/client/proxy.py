@@ -313,15 +313,24 @@ class NameNodeProxy:
                     except HdfsdError as error:
                         if is_answer(error, retry):
                             self._route.answered(index)
+                            await self._withdraw(calls, retry_count)
                             raise
                         errors.append(error)
                     else:
                         self._route.answered(index)
+                        await self._withdraw(calls, retry_count)
                         return answer
         finally:
             for call in calls.values():
                 call.cancel()
         raise decisive_error(errors, retry)
+
+    async def _withdraw(self, calls: Mapping[int, asyncio.Future[Any]], retry_count: int) -> None:
+        """Closes the connections with further copies of an answered retry. A standby may hold such
+        a copy, and would execute it after a takeover (P4)."""
+        for index, call in calls.items():
+            if retry_count and call.cancel():
+                await self._clients[index].disconnect("another NameNode has answered")
 
     def _send(
         self,

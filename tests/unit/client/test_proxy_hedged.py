@@ -70,7 +70,13 @@ def test_after_a_failure_the_others_are_called_and_one_is_kept() -> None:
         stage.nodes[1].kill()
         stage.nodes[2].role = ACTIVE
         stage.asked()
-        await stage.proxy.call("delete", DELETE)
+        active = stage.nodes[2].process
+        assert active is not None
+        active.pause()  # An early answer would withdraw the other copy before it has arrived.
+        deleting = asyncio.ensure_future(stage.proxy.call("delete", DELETE))
+        await until(lambda: "delete" in stage.nodes[0].asked)
+        active.resume()
+        await deleting
         await stage.proxy.call("getFileInfo", LOOK)
         assert stage.asked() == [["delete"], [], ["delete", "getFileInfo"]]
 
