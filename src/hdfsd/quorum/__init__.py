@@ -1,2 +1,2 @@
 """Core. Writes and reads the edit log on a majority of JournalNodes (HDFS-3077). Read `writer`
-first. `takeover` shows how a new writer replaces the old one."""
+first. `takeover_machine` shows how a new writer replaces the old one."""
