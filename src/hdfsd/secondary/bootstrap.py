@@ -249,13 +249,14 @@ class _Journal:
 
 
 async def _fetch(storage: NameStorage, found: _Peer, journal: _Journal | None) -> bool:
-    """Copies the newest image of the other NameNode. Returns whether that NameNode has gone back in
-    time and has not been active since. The caller must then mark the copy too, because whichever
+    """Copies the newest image of the other NameNode. Returns whether that NameNode was rewound
+    and has not been active since. The caller must then mark the copy too, because whichever
     becomes active first has to skip the lost ids and begin the new history (P23, P24)."""
     txid = found.image_txid
     query = {**image_query(txid), "bootstrapstandby": "true"}
     admit = None if journal is None else journal.require_history
     async with found.files.download(found.info.storage, query) as (offered, content):
+        storage.lineage = lambda: offered.lineage.with_decided(txid)
         await storage.receive_image(
             txid, content, size=offered.size, md5_hex=offered.md5_hex, admit=admit
         )

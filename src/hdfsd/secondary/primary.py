@@ -15,16 +15,18 @@ from hdfsd.base.errors import HdfsdError, LinkError
 from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo, TxId
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.web_addresses import url_of
+from hdfsd.namenode.storage.image_lineage import offered_lineage
 from hdfsd.ports.http import HttpClient, HttpReply
 from hdfsd.ports.process import ProcessPorts
 from hdfsd.rpc.client import RpcClient
 from hdfsd.secondary.signature import Segment, Signature
+from hdfsd.storage.lineage import UNKNOWN, Lineage
 from hdfsd.wire.messages import Message, hdfs_server, namenode
 from hdfsd.wire.services import NAMENODE_PROTOCOL
 from hdfsd.wire.storage_info import from_namespace_message
 
 WENT_BACK_HEADER = "X-Hdfsd-Went-Back"
-"""The header of an image whose NameNode has gone back in time, and has not been active since."""
+"""The header of an image whose NameNode was rewound, and has not been active since."""
 
 
 class DownloadFailed(HdfsdError):
@@ -39,6 +41,7 @@ class Offered:
     md5_hex: str | None
     """The MD5 digest, which only images have."""
     went_back: bool = False
+    lineage: Lineage = UNKNOWN
 
 
 class PrimaryNameNode:
@@ -177,11 +180,11 @@ def _path(storage: StorageInfo, query: dict[str, str]) -> str:
 
 
 def _offered(reply: HttpReply) -> Offered | None:
-    size = reply.headers.get("content-length")
-    went_back = WENT_BACK_HEADER.lower() in reply.headers
-    return (
-        None if size is None else Offered(int(size), reply.headers.get("x-md5-digest"), went_back)
-    )
+    headers = reply.headers
+    if (size := headers.get("content-length")) is None:
+        return None
+    is_rewound = WENT_BACK_HEADER.lower() in headers
+    return Offered(int(size), headers.get("x-md5-digest"), is_rewound, offered_lineage(headers))
 
 
 async def _content(reply: HttpReply) -> AsyncIterator[bytes]:

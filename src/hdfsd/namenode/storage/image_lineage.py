@@ -8,17 +8,28 @@ so its image removes the file.
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 
 from hdfsd.base.ids import TxId
 from hdfsd.editlog import files
 from hdfsd.ports.disk import Disk
-from hdfsd.storage.lineage import LINEAGE_FILE, Lineage, newest_lineage
+from hdfsd.standby.image_upload import TIMELINE_HEADER, parse_timeline
+from hdfsd.storage.lineage import LINEAGE_FILE, UNKNOWN, Lineage, newest_lineage
 from hdfsd.storage.lineage_file import read_lineage, write_lineage
 from hdfsd.storage.upgrade_states import CURRENT
 
 log = logging.getLogger(__name__)
+
+
+def offered_lineage(headers: Mapping[str, str]) -> Lineage:
+    """Returns the lineage of a downloaded image, or UNKNOWN if the sender names no valid timeline.
+    That one timeline identifies the image's past. The caller adds the image's txid."""
+    try:
+        timeline = parse_timeline(headers.get(TIMELINE_HEADER.lower(), ""))
+    except ValueError:
+        return UNKNOWN
+    return Lineage((timeline,), timeline.epoch)
 
 
 async def store_lineage(disk: Disk, current: str, lineage: Lineage) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
+from functools import partial
 from typing import Any
 from urllib.parse import urlencode
 
@@ -14,6 +15,7 @@ from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.web_addresses import url_of
 from hdfsd.editlog import files
+from hdfsd.namenode.storage.image_lineage import offered_lineage
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.ports.http import HttpClient, HttpReply
 from hdfsd.rpc.client import RpcClient
@@ -59,6 +61,8 @@ class PeerCopies:
                     size = reply.headers.get("content-length", "")
                     if image is None or not size.isdecimal():
                         raise StorageError("its answer lacks the name or the size of the image")
+                    lineage = offered_lineage(reply.headers)
+                    storage.lineage = partial(lineage.with_decided, image.txid)
                     await storage.receive_image(
                         image.txid, reply.chunks(), size=int(size), md5_hex=reply.headers[DIGEST]
                     )

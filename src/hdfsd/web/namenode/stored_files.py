@@ -14,12 +14,14 @@ from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import StorageInfo, TxId
 from hdfsd.config.settings.namenode import CheckpointSettings
 from hdfsd.editlog import files
+from hdfsd.namenode.edits.known_lineage import timeline_of_image
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.upgrade.rollback_images import ROLLBACK
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import Disk
 from hdfsd.ports.http import FileBody, HttpResponse
 from hdfsd.secondary.primary import WENT_BACK_HEADER
+from hdfsd.standby.image_upload import TIMELINE_HEADER
 from hdfsd.storage.upgrade_states import CURRENT, WENT_BACK
 from hdfsd.web.server.paced_files import paced
 
@@ -75,6 +77,8 @@ class StoredFiles:
         headers = {"X-MD5-Digest": self._storage.stored_md5(image.path)}
         if self._disk.exists(f"{image.path.rsplit('/', 2)[0]}/{WENT_BACK}"):
             headers[WENT_BACK_HEADER] = "true"
+        if timeline := timeline_of_image(self._storage.lineage(), image.txid):
+            headers[TIMELINE_HEADER] = ":".join(map(str, timeline))
         return self._file(image.path, headers, bandwidth)
 
     def _edits(self, first_txid: int, last_txid: int) -> HttpResponse:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from copy import deepcopy
 from errno import ENOSPC
 from unittest.mock import Mock
 
@@ -11,8 +12,12 @@ import pytest
 from hdfsd.base.ids import TxId
 from hdfsd.editlog import files
 from hdfsd.namenode.storage import image_lineage
-from hdfsd.namenode.storage.image_lineage import load_lineage, store_lineage
+from hdfsd.namenode.storage.image_lineage import load_lineage, offered_lineage, store_lineage
+from hdfsd.namenode.storage.name_directories import NameStorage
+from hdfsd.secondary.bootstrap import Operator, bootstrap
+from hdfsd.sim.cluster import USER
 from hdfsd.sim.ports.world import Process
+from hdfsd.sim.workload import first_write
 from hdfsd.storage.lineage import LINEAGE_FILE, UNKNOWN, Lineage, Timeline, parse_lineage
 from hdfsd.storage.lineage_file import read_lineage
 from hdfsd.web.namenode import image_transfer
@@ -96,5 +101,70 @@ def test_a_checkpoint_names_its_timeline_and_both_namenodes_store_it(
             stored = parse_lineage(bytes(file.data), name)
             assert stored.decided.txid >= txid
             assert stored.timeline_at(txid) == timeline
+
+    small.play(scenario)
+
+
+@pytest.mark.parametrize("headers", [{}, {"x-hdfsd-timeline": "1:2"}])
+def test_a_download_without_a_valid_timeline_has_no_lineage(headers: dict[str, str]) -> None:
+    assert not offered_lineage(headers).with_decided(7)
+
+
+def test_an_image_that_replaces_damaged_ones_brings_its_lineage() -> None:
+    small = SmallCluster(dfs_ha_standby_checkpoints="false")
+
+    async def scenario(process: Process) -> None:
+        image = await small.cluster.namenodes[small.active].lifecycle.images.save()
+        node = small.cluster.nodes[f"{small.standby}/namenode"]
+        assert node.process is not None
+        await node.process.disk.write_atomic(f"{FIRST}/{files.image_name(0)}", b"damaged")
+        node.process.kill()
+        await asyncio.sleep(1)
+        assert read_lineage(node.process.disk, FIRST).decided.txid == image.txid
+
+    small.play(scenario)
+
+
+@pytest.mark.parametrize("is_rewound", [False, True])
+def test_a_bootstrapped_namenode_notices_an_unannounced_rewind(is_rewound: bool) -> None:
+    small = SmallCluster(dfs_ha_standby_checkpoints="false", **{"dfs.ha.log-roll.period": "1h"})
+    cluster = small.cluster
+
+    def stop(*machines: str) -> None:
+        for node in (node for name in machines for node in cluster.nodes_of(name)):
+            assert node.process is not None
+            node.may_run.clear()
+            node.process.kill()
+
+    async def start(*machines: str) -> None:
+        for node in (node for name in machines for node in cluster.nodes_of(name)):
+            node.may_run.set()
+        await asyncio.sleep(2)
+
+    async def copy_image(process: Process) -> None:
+        settings = cluster.settings_of(process)
+        storage = NameStorage(disk=process.disk, image_dirs=["/name"], edits_dirs=["/name"])
+        await bootstrap(settings, process, USER, storage, Operator(Mock(), Mock(), Mock()))
+
+    async def scenario(process: Process) -> None:
+        standby, others = small.standby, (small.active, *cluster.layout.journalnodes)
+        stop(standby)
+        roots = [cluster.machines[name].platter.root for name in others]
+        copies = deepcopy(roots)
+        await first_write(cluster, process, "/discarded")
+        await cluster.namenodes[small.active].lifecycle.images.save()
+        command = cluster.machines[standby].start("bootstrap", copy_image)
+        await command.ended
+        assert command.outcome is None
+        stop(*others)
+        if is_rewound:
+            for root, old in zip(roots, copies, strict=True):
+                root.entries, root.durable = old.entries, old.durable
+            cluster.checker.forget_journals()
+        await start(*others)
+        await first_write(cluster, process, "/more/edits/than/before")
+        await start(standby)
+        refusal = cluster.namenodes[standby].lifecycle.not_ready
+        assert "from another writer" in str(refusal) if is_rewound else refusal is None
 
     small.play(scenario)
