@@ -10,6 +10,7 @@ from hdfsd.config.settings.namenode import TailSettings
 from hdfsd.config.settings.namespace import PLAIN_RULES_KEY
 from hdfsd.doctor.description import Cluster, Contact, NameNode, Reply, number
 from hdfsd.doctor.findings import Finding, advice, critical, warning
+from hdfsd.failover.forecast import fatal_obstacle
 from hdfsd.failover.policy import ServiceState
 
 LAG_TXNS_MAX = 100_000
@@ -195,6 +196,8 @@ def standby_not_ready(cluster: Cluster) -> Iterator[Finding]:
             )
             if status.in_safe_mode:
                 remedy = _way_out_of_safe_mode(reason)
+            elif fatal_obstacle(reason):
+                reason, _, remedy = reason.partition(". ")
             yield warning(node.at, f"this standby could not become active now: {reason}", remedy)
 
 

@@ -11,8 +11,10 @@ import pytest
 from hdfsd.config.proxy_providers import Search
 from hdfsd.doctor.description import Contact, Reply, answered
 from hdfsd.doctor.diagnosis import diagnose
+from hdfsd.doctor.namenode_rules import standby_not_ready
 from hdfsd.failover.calls import ServiceStatus
 from hdfsd.failover.policy import ServiceState
+from hdfsd.wire.status_texts import TAKEOVER_WOULD_FAIL
 from tests.support.fakes.described_cluster import (
     NOW,
     SILENT,
@@ -188,6 +190,13 @@ def test_an_observer_is_named_when_its_next_read_is_overdue(
     second = namenode_says(second, "FSNamesystem", 1, MillisSinceLastLoadedEdits=still_ms)
     found = rules_of(replace(second, wall_ms=NOW + 2000, earlier=first))
     assert ("observer-not-following" in found) is is_named
+
+
+def test_a_standby_that_is_ahead_of_the_journal_gives_its_own_remedy() -> None:
+    reason = f"{TAKEOVER_WOULD_FAIL}: edits would be lost. Bring back the journal"
+    status = answered(ServiceStatus(ServiceState.STANDBY, False, reason))
+    (found,) = standby_not_ready(namenode_with(HEALTHY, 1, status=status))
+    assert found.remedy == "Bring back the journal"
 
 
 def test_nobody_is_told_to_wait_for_an_unfit_standby() -> None:

@@ -34,18 +34,22 @@ from hdfsd.ports.disk import Disk
 from hdfsd.ports.http import HttpClient
 from hdfsd.ports.journal import EditsChunk, Journal
 from hdfsd.quorum.journal import QuorumJournal
-from hdfsd.quorum.writer_silence import ask_silence
+from hdfsd.quorum.writer_silence import ask_last_txid, ask_silence
 from hdfsd.rpc.client import RpcClient
 from hdfsd.standby.checkpointer import Checkpointer
 from hdfsd.standby.replay import Edits
 from hdfsd.standby.roller import Roller
 from hdfsd.standby.tailer import Tailer
 from hdfsd.wire.methods import Category
+from hdfsd.wire.status_texts import TAKEOVER_WOULD_FAIL
 
 log = logging.getLogger(__name__)
 
+JOURNALS_MS = 500
+"""The time in which a majority of the JournalNodes must answer a standby that is to take over."""
 MANIFESTS_MS = 250
 """The further time in which the list of segments may show that the journal is long enough."""
+SHORTFALL_CHECK_S = 5
 STANDBY_TASKS = ("tail", "checkpoint", "roll")
 REMEDY = (
     "Keep the other NameNode active. Once the cause is removed, run `hdfs dfsadmin -saveNamespace`"
@@ -75,9 +79,11 @@ class Follower:
         http: HttpClient,
         rolling_upgrade: RollingUpgrade,
         is_recovered: Callable[[], bool],
+        reached_txid: Callable[[], TxId],
     ) -> None:
         """`make_journal` opens the shared journal, and is None without HA. `is_recovered` returns
-        whether this NameNode has claimed an epoch."""
+        whether this NameNode has claimed an epoch, and `reached_txid` the last transaction that it
+        knows to have been durable."""
         self._settings = settings
         self._state = state
         self._storage = storage
@@ -92,6 +98,8 @@ class Follower:
         self._http = http
         self._rolling_upgrade = rolling_upgrade
         self._is_recovered = is_recovered
+        self._reached_txid = reached_txid
+        self._shortfall = ""
         self.reader = make_journal() if make_journal is not None else None
         self.history: HistoryWatch | None = None
         if make_journal is not None:
@@ -195,16 +203,19 @@ class Follower:
             now_ms = self._clock.now_ms()
             self._state.startup.edits_loaded(self._state.applied_txid, now_ms)
             self._state.blocks.lifecycle.finish_loading(now_ms)
+            if self._has_seen_more():
+                self._shortfall = "The NameNode has not compared its seen_txid with the journal yet"
+                self._tasks.start("shortfall", self._watch_shortfall())
 
     async def check_restore(self) -> None:
         """Raises an error unless the shared journal is known to fit a restored NameNode (P24)."""
-        if (way := self._marks.restored) is None:
+        if (restore := self._marks.restored) is None:
             return
         # A later image means that Hadoop's NameNode has used the directories since the restore.
-        if self._make_journal is not None and self._state.applied_txid <= way.txid:
+        if self._make_journal is not None and self._state.applied_txid <= restore.txid:
             journal = self._make_journal()
             try:
-                await require_same_restore(journal, way)
+                await require_same_restore(journal, restore)
             finally:
                 await journal.close()
         await self._marks.clear_restored()
@@ -243,7 +254,36 @@ class Follower:
         _, silent_ms = await ask_silence(self.reader.channels, half_ms, ANSWER_MS)
         return silent_ms is not None and silent_ms >= half_ms
 
-    async def foreseen_loss(self, reported_txid: int, reached: int) -> str:
+    @property
+    def shortfall(self) -> str:
+        """Says why the journal seemed too short for a takeover at the last check (P19), or ""."""
+        return self._shortfall if self._has_seen_more() else ""
+
+    def _has_seen_more(self) -> bool:
+        """Returns whether the name directories are ahead of the namespace. That alone is no loss,
+        because the last edits of an unfinished segment may be unreadable until its recovery."""
+        return self._state.applied_txid < self._reached_txid()
+
+    async def _watch_shortfall(self) -> None:
+        """Asks in the background, because a request for the status must not wait for journals."""
+        while self._has_seen_more() and self._state.unfit is None:
+            _, self._shortfall = await self.ask_journal_end()
+            await asyncio.sleep(SHORTFALL_CHECK_S)
+
+    async def ask_journal_end(self) -> tuple[int | None, str]:
+        """Returns the last txid that the JournalNodes report, or None without a quorum, and the
+        reason why a takeover would fail, or ""."""
+        # The journal grows, so this value must be older than the JournalNodes' answers.
+        reached = self._reached_txid()
+        last: int | None = 0
+        if isinstance(self.reader, QuorumJournal):
+            last = await ask_last_txid(self.reader.channels, JOURNALS_MS)
+        if last is None or self._is_recovered():
+            return last, ""
+        loss = await self._foreseen_loss(last, reached)
+        return last, loss and f"{TAKEOVER_WOULD_FAIL}: {loss}"
+
+    async def _foreseen_loss(self, reported_txid: int, reached: int) -> str:
         """Returns the refusal that a takeover would meet (P19), or "". Only hdfsd's JournalNodes
         contribute to `reported_txid`, so the segments are listed if it is too low."""
         last = reported_txid or self._state.applied_txid

@@ -51,21 +51,16 @@ from hdfsd.ports.disk import Disk
 from hdfsd.ports.forked_writer import SnapshotWriter
 from hdfsd.ports.http import HttpClient
 from hdfsd.ports.journal import Journal, JournalWriter
-from hdfsd.quorum.journal import QuorumJournal
-from hdfsd.quorum.writer_silence import ask_last_txid
 from hdfsd.rpc.call import Call
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.policy import HeldCall
 from hdfsd.standby.checkpointer import Checkpointer
 from hdfsd.wire.messages import Message
 from hdfsd.wire.services import CLIENT_PROTOCOL, Method
-from hdfsd.wire.status_texts import TAKEOVER_WOULD_FAIL
 
 log = logging.getLogger(__name__)
 
 TIMELINE_ENTRIES = 100
-JOURNALS_MS = 500
-"""The time in which a majority of the JournalNodes must answer a standby that is to take over."""
 ACTIVE_TASKS = (
     "leases",
     "trash",
@@ -187,6 +182,7 @@ class Lifecycle:
             http=http,
             rolling_upgrade=self.rolling_upgrade,
             is_recovered=lambda: self._log.writer is not None,
+            reached_txid=lambda: self._log.reached_txid,
         )
         self.wake_tailer = self._follower.wake_tailer
         self._changing = asyncio.Lock()
@@ -311,6 +307,12 @@ class Lifecycle:
         )
 
     @property
+    def shortfall(self) -> str:
+        """Says why the journal seems too short for a takeover. Unlike `not_ready`, this does not
+        hold up the daemon's start, because only a recovery finds the journal's end for certain."""
+        return self._follower.shortfall
+
+    @property
     def lacked_journals(self) -> str:
         """Says why the last takeover found no quorum, unless edits have arrived since."""
         txid, reason = self._lacked_journals or (None, "")
@@ -322,16 +324,9 @@ class Lifecycle:
 
     async def takeover_obstacle(self) -> str:
         """Returns why this standby could not serve at once, or "" if it could."""
-        # The journal grows, so this value must be older than the JournalNodes' answers.
-        reached = self._log.reached_txid
-        last: int | None = 0
-        if isinstance(self._follower.reader, QuorumJournal):
-            last = await ask_last_txid(self._follower.reader.channels, JOURNALS_MS)
-        loss = ""
-        if last is not None and self._log.committer is None:
-            loss = await self._follower.foreseen_loss(last, reached)
-        if loss:
-            return self._state.unfit or f"{TAKEOVER_WOULD_FAIL}: {loss}"
+        last, failure = await self._follower.ask_journal_end()
+        if failure:
+            return self._state.unfit or failure
         lag_txns = None if last is None else last - self._state.applied_txid
         now_ms = self._clock.now_ms()
         return self.not_ready or obstacle_to_serving(self._state.blocks, lag_txns, now_ms)

@@ -72,8 +72,8 @@ class HaService:
             return f"State is {state.value}"
         if state is not HAState.STANDBY:
             return None
-        if self._lifecycle.not_ready is not None:
-            return self._lifecycle.not_ready
+        if reason := self._lifecycle.not_ready or self._lifecycle.shortfall:
+            return reason
         safe_mode = self._context.state.blocks.safe_mode
         if safe_mode.active:
             tip = safe_mode.message(self._context.clock.now_ms())

@@ -26,6 +26,7 @@ class Life:
     def __init__(self) -> None:
         self.calls: list[str] = []
         self.not_ready: str | None = None
+        self.shortfall = ""
         self.is_becoming_active = False
         self.committer = self.disk_hang = None
 

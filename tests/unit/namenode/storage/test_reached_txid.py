@@ -8,17 +8,18 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.base.errors import ServiceFailed
-from hdfsd.base.ids import TxId
+from hdfsd.base.errors import HdfsdError, ServiceFailed
+from hdfsd.base.ids import Address, TxId
 from hdfsd.cli.admin.haadmin_explain import format_lines
 from hdfsd.config.configuration import Configuration
 from hdfsd.failover.calls import RpcClients
 from hdfsd.failover.explanation import explanation, timing_of
 from hdfsd.failover.forecast import obstacle_in_controller
 from hdfsd.io.files.disk import RealDisk
+from hdfsd.namenode.ha.follower import SHORTFALL_CHECK_S
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.reached_txid import SeenTxid, reached_txid
-from hdfsd.sim.cluster import USER
+from hdfsd.sim.cluster import CONTROLLER_PORT, USER
 from hdfsd.sim.ports.world import Process
 from hdfsd.web.namenode.failover_explainer import Explainer
 from tests.support.fakes.small_cluster import SmallCluster
@@ -89,6 +90,8 @@ def test_a_standby_foresees_the_refusal_until_the_journal_is_long_enough() -> No
         obstacle = await made.lifecycle.takeover_obstacle()
         assert "ends at transaction 0, but this NameNode has seen transaction 2" in obstacle
         assert obstacle_in_controller({"takeover": {"obstacle": obstacle}}).endswith("be lost")
+        await asyncio.sleep(1)
+        assert made.lifecycle.shortfall == obstacle
         other = LivingNameNode(replace(made.ports, name="nn2"), made.content)
         await other.format()
         other.load()
@@ -96,8 +99,10 @@ def test_a_standby_foresees_the_refusal_until_the_journal_is_long_enough() -> No
         await other.lifecycle.become_active()
         await other.lifecycle.become_standby()
         assert "would fail" not in await made.lifecycle.takeover_obstacle()
+        await asyncio.sleep(SHORTFALL_CHECK_S + 1)
+        assert (made.lifecycle.shortfall, made.lifecycle.durable_txid) == ("", 0)
 
-    on_virtual_time(story)
+    on_virtual_time(story, **{"dfs.ha.tail-edits.period": "1h"})
 
 
 async def restart_standby_with_high_seen_txid(small: SmallCluster) -> None:
@@ -121,6 +126,22 @@ def test_explain_promises_no_takeover_with_too_high_a_seen_txid() -> None:
         assert f"NO NameNode takes over ({small.standby}: its takeover would fail" in text
         assert "becomes active" not in text
         assert text.count("remove current/seen_txid") == 1
+
+    small.play(scenario)
+
+
+def test_a_failover_to_a_standby_with_too_high_a_seen_txid_deposes_nobody() -> None:
+    small = SmallCluster()
+
+    async def scenario(process: Process) -> None:
+        await restart_standby_with_high_seen_txid(small)
+        active = small.cluster.namenodes[small.active].lifecycle
+        before = list(active.timeline)
+        clients = RpcClients(process.network, process.dice, USER)
+        controller = clients.zkfc(Address(small.standby, CONTROLLER_PORT))
+        with pytest.raises(HdfsdError, match=r"not ready.* seen transaction 999.*seen_txid"):
+            await controller.graceful_failover(deadline_ms=3000)
+        assert list(active.timeline) == before
 
     small.play(scenario)
 
