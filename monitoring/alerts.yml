@@ -20,9 +20,13 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "Most of the time no NameNode is active: clients fail or wait."}
-      # A NameNode whose edits are refused stays active, and tries one epoch after the other.
+      # No majority syncs edits, although a writer keeps trying. A new epoch shows an attempt, which
+      # tells a refused journal from an idle one. A failover writes at once, and so resets the timer.
       - alert: HdfsdJournalRefusesEdits
-        expr: quantile by (cluster, journal) (0.5, delta(hdfsd_journal_last_promised_epoch[2m])) > 10
+        expr: >
+          sum by (cluster, journal) (irate(hdfsd_journal_sync_seconds_count[2m]) > bool 0)
+          <= on (cluster) group_left count by (cluster) (up{job="hdfsd-journalnode"}) / 2
+          and quantile by (cluster, journal) (0.5, changes(hdfsd_journal_last_promised_epoch[2m])) > 0
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "Writing to the journal {{ $labels.journal }} fails again and again: changes wait. The NameNode's log says why."}

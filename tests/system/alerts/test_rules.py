@@ -23,6 +23,19 @@ def namenode(up: str, active: str, cluster: str = "a") -> dict[str, str]:
     return {name: values for name, values in series.items() if values}
 
 
+def journal(epochs: str, *syncs: str) -> dict[str, str]:
+    """Returns the series of JournalNodes with these counts of syncs; "" is one that is down."""
+    series = {}
+    for index, counts in enumerate(syncs):
+        labels = f'job="hdfsd-journalnode",instance="j{index}"'
+        series[f"up{{{labels}}}"] = UP if counts else DOWN
+        if counts:
+            series[f'hdfsd_journal_last_promised_epoch{{{labels},journal="ns"}}'] = epochs
+            series[f'hdfsd_journal_sync_seconds_count{{{labels},journal="ns"}}'] = counts
+    return series
+
+
+NEVER, EACH_MINUTE = "0x80", " ".join(f"{minute}x3" for minute in range(21))
 HEALTHY = namenode(UP, UP)
 CASES: Mapping[str, tuple[Mapping[str, str], set[str]]] = {
     "healthy": (HEALTHY, set()),
@@ -46,17 +59,22 @@ CASES: Mapping[str, tuple[Mapping[str, str], set[str]]] = {
         HEALTHY | {"hdfsd_namenode_refused_blocks_total": "0x20 1x60"},
         set(),
     ),
-    "a failover in every minute": (
-        HEALTHY | {"hdfsd_journal_last_promised_epoch": "0+0.25x80"},
+    "a failover in every minute": (HEALTHY | journal(EACH_MINUTE, *[EACH_MINUTE] * 3), set()),
+    "many epochs in which a majority writes": (
+        HEALTHY | journal("0+5x80", "0+5x80", "0+5x80", NEVER),
         set(),
     ),
-    "one JournalNode is replaced": (
-        HEALTHY
-        | {
-            f'hdfsd_journal_last_promised_epoch{{instance="{name}"}}': values
-            for name, values in {"a": "90x80", "b": "90x80", "c": "0x20 90x60"}.items()
-        },
+    "the epoch of an idle journal jumps once": (
+        HEALTHY | journal("0x20 90x60", NEVER, NEVER, NEVER),
         set(),
+    ),
+    "two JournalNodes refuse a writer that rarely retries": (
+        HEALTHY | journal(EACH_MINUTE, NEVER, NEVER, EACH_MINUTE),
+        {"JournalRefusesEdits"},
+    ),
+    "one of five JournalNodes refuses edits, and two are down": (
+        HEALTHY | journal(EACH_MINUTE, NEVER, EACH_MINUTE, EACH_MINUTE, "", ""),
+        {"JournalRefusesEdits", "JournalNodesOneFromOutage"},
     ),
     "a certificate expires": (
         HEALTHY | {"hdfsd_certificate_expiry_time_seconds": "600x80"},
