@@ -192,7 +192,7 @@ def journal_segment_damaged(cluster: Cluster) -> Iterator[Finding]:
 
 
 def journalnode_of_other_history(cluster: Cluster) -> Iterator[Finding]:
-    """Reports a JournalNode that has missed a way back in time, or has taken one alone (Q8, Q9)."""
+    """Reports a JournalNode that has missed a rewind, or was rewound alone (Q8, Q9)."""
     for service in cluster.nameservices:
         for node in service.journalnodes:
             if node.own_bean().get("Diverged"):
@@ -204,15 +204,15 @@ def journalnode_of_other_history(cluster: Cluster) -> Iterator[Finding]:
                     f" {eras.CURE}",
                 )
         known = _eras(service)
-        strays = eras.outvoted(known)
-        is_settled = sum(map(_is_usable, service.journalnodes)) - len(strays) >= service.majority
-        for address in strays if is_settled else ():
+        diverged = eras.outvoted(known)
+        is_settled = sum(map(_is_usable, service.journalnodes)) - len(diverged) >= service.majority
+        for address in diverged if is_settled else ():
             yield critical(
                 f"JournalNode {address}",
                 f"{eras.OTHER_ERA}: it has missed a rollback or a restore, or has taken one alone",
                 eras.CURE,
             )
-        if strays and not is_settled:
+        if diverged and not is_settled:
             yield critical(
                 service.title,
                 f"{listed(tuple(known))} have different histories, and no majority agrees on one:"

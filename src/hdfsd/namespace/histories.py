@@ -1,10 +1,10 @@
-"""Core. Tells apart the histories that a way back in time creates. Enforces P24.
+"""Core. Tells apart the histories that a rewind creates. Enforces P24.
 
-A way back is a rollback, a restore, or another step that discards edits. Afterwards, the same
-transaction ids stand for other edits, so each way back starts a history with a new name. The name
+A rewind is a rollback, a restore, or another step that discards edits. Afterwards, the same
+transaction ids stand for other edits, so each rewind starts a history with a new name. The name
 is stored in hidden xattrs of the root, and thus in every image. From then on, the second edit of
-each segment in the shared journal is a mark: an edit that repeats the name. A namespace that never
-went back has an empty name and no marks. Hadoop can replay marks, but writes none.
+each segment in the shared journal is a mark: an edit that repeats the name. A namespace that was
+never rewound has an empty name and no marks. Hadoop can replay marks, but writes none.
 """
 
 from __future__ import annotations

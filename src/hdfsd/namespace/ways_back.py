@@ -1,4 +1,4 @@
-"""Core. The edits with which a namespace continues after it went back in time. Enforces P23.
+"""Core. The edits with which a namespace continues after a rewind. Enforces P23.
 
 Nobody knows which ids the discarded history has used, and a second restore knows nothing of the
 first. So the counters jump to a value that is derived from the clock, which runs faster than any
@@ -69,8 +69,8 @@ def restore_in(op: EditOp, txid: int) -> bytes | None:
     """Returns the encoded WayBack if the edit is that of a restore to `txid`."""
     if type(op) is ops.SetXAttrOp and op.src == "/":
         if (value := histories.History.among(op.xattrs).pending) is not None:
-            way = WayBack.decode(value)
-            return value if way.txid == txid and way.taken_ms else None
+            rewind = WayBack.decode(value)
+            return value if rewind.txid == txid and rewind.taken_ms else None
     return None
 
 
@@ -96,24 +96,24 @@ def ops_to_copy_on_truncate(ns: Namespace) -> list[EditOp]:
 
 
 def clock_id(now_ms: int) -> int:
-    """Returns a number above all stamps so far, and below those that follow a later way back."""
+    """Returns a number above all stamps so far, and below those that follow a later rewind."""
     return now_ms * IDS_PER_MS
 
 
 def ops_to_skip(ns: Namespace, now_ms: int, secret: bytes, reported_stamp: int = 0) -> list[EditOp]:
     """Returns the edits that move every counter beyond the discarded history. `reported_stamp` is
-    the highest stamp on the DataNodes. If only the first edits become durable, the way back is
+    the highest stamp on the DataNodes. If only the first edits become durable, the rewind is
     still pending."""
-    way = WayBack.decode(_get(ns, PENDING) or b"{}")
+    rewind = WayBack.decode(_get(ns, PENDING) or b"{}")
     stamp = _beyond(max(ns.gen_stamp, reported_stamp), clock_id(now_ms))
     inode_id = _beyond(ns.last_inode_id, stamp) + 1
     groups = _beyond((ns.last_striped_block_id - _FIRST_GROUP_ID) // UNITS_MAX, stamp)
     inodes = skipped_inodes(ns) + inode_id - ns.last_inode_id
-    gap = StampGap(ns.gen_stamp, stamp, way.appends_end, way.truncated, skipped_inodes=inodes)
+    gap = StampGap(ns.gen_stamp, stamp, rewind.appends_end, rewind.truncated, skipped_inodes=inodes)
     path = f"/.hdfsd-skipped-ids-{inode_id}"
     user, group, _ = ns.permissions[ns.perms[ROOT]]  # The table of user names may be full.
     return [
-        way.op,
+        rewind.op,
         _set_gaps([*gaps_of(ns), gap][-GAPS_MAX:]),
         ops.SetGenstampV2Op(stamp),
         ops.AllocateBlockIdOp(FIRST_BLOCK_ID + _beyond(ns.last_block_id - FIRST_BLOCK_ID, stamp)),

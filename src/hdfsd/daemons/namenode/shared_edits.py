@@ -205,7 +205,7 @@ class _Move:
         return True
 
     async def _refuse_other_history(self, journal: Journal, paths: Iterable[str]) -> None:
-        """Raises OtherHistory if the journal has taken a way back that the newest image and these
+        """Raises OtherHistory if the journal has had a rewind that the newest image and these
         segments have missed (P24)."""
         try:
             theirs = await newest_history(journal)

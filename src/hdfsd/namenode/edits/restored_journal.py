@@ -19,7 +19,7 @@ async def require_same_restore(journal: Journal, way: WayBack) -> None:
     LinkError or RemoteFault while that is unknown."""
     # JournalNodes seem to differ if another NameNode starts to write between their answers, so a
     # difference counts only if a second request finds one too.
-    others = await _strays(journal, way) and await _strays(journal, way)
+    others = await _diverged_nodes(journal, way) and await _diverged_nodes(journal, way)
     if others or not await _has_edit(journal, way):
         raise StorageError(
             f"this NameNode was restored to transaction {way.txid}, but"
@@ -29,7 +29,7 @@ async def require_same_restore(journal: Journal, way: WayBack) -> None:
         )
 
 
-async def _strays(journal: Journal, way: WayBack) -> str:
+async def _diverged_nodes(journal: Journal, way: WayBack) -> str:
     if not isinstance(journal, QuorumJournal):
         return ""
     answers = await journal.channels.following(partial(read_all_manifests, journal.channels))

@@ -23,7 +23,7 @@ from hdfsd.ports.journal_content import SegmentLost
 from hdfsd.quorum.restore_point import restore_segment
 
 TRUST_MS = 500
-"""Edits that arrive within this time after the last ones need no new comparison. A way back takes
+"""Edits that arrive within this time after the last ones need no new comparison. A rewind takes
 longer, because it includes the start of a process."""
 IDLE_MS = 60_000
 """The interval of the comparisons while no edits arrive."""

@@ -14,13 +14,13 @@ KEY_BYTES = 8
 
 
 def has_gone_back(state: NameNodeState, era: int) -> bool:
-    """Returns whether the namespace or the journal's era shows a way back without a branch."""
+    """Returns whether the namespace or the journal's era shows a rewind without a branch."""
     return ways_back.is_pending(state.namespace) or era != _era(state)
 
 
 def begin_branch(state: NameNodeState, era: int) -> list[EditOp]:
     """Applies the edits that begin a new history, and returns them. They must directly follow the
-    start of the next segment (P24). The way back is pending afterwards, until `skip_ids`."""
+    start of the next segment (P24). The rewind is pending afterwards, until `skip_ids`."""
     edits = [_op_to_branch(state, state.applied_txid + 2, era)]
     if not ways_back.is_pending(state.namespace):
         edits.append(ways_back.WayBack().op)
@@ -45,7 +45,7 @@ def skip_ids(state: NameNodeState, wall_ms: int) -> None:
 
 
 def accept_loss(state: NameNodeState, wall_ms: int) -> None:
-    """Records `-safemode forceExit`. Replicas from the future reveal a way back that no command has
+    """Records `-safemode forceExit`. Replicas from the future reveal a rewind that no command has
     announced, such as old directories that were copied into place."""
     if state.log is not None and _reported_stamp(state) > state.namespace.gen_stamp:
         state.commit([_op_to_branch(state, state.log.last_txid + 1, _era(state))], 0)

@@ -1,6 +1,6 @@
 """Driver. The last transaction that a NameNode knows to be durable. Enforces P19.
 
-A shared journal that ends before it has gone back in time, for example by a restore. The evidence
+A shared journal that ends before it was rewound, for example by a restore. The evidence
 is in the name directories: the names of the images, and seen_txid. Hadoop writes seen_txid only at
 the start of a segment, and a standby never does. Here every NameNode with HA also advances it to a
 durable transaction, which Hadoop's NameNode accepts.

@@ -40,7 +40,7 @@ class SmallFileRepair:
             good = [render_version(info, "repaired")]
         await self._replace(VERSION, damaged, good)
         good, damaged = await self._sort(SEEN_TXID, lambda raw, _: int(raw))
-        # With a shared journal, seen_txid only detects that the journal has gone back in time
+        # With a shared journal, seen_txid only detects that the journal was rewound
         # (P19), so a NameNode can start with 0.
         good += [b"0\n"] if has_journal else []
         await self._replace(SEEN_TXID, damaged, sorted(good, key=int, reverse=True))

@@ -1,4 +1,4 @@
-"""Driver. The files that say that name directories went back in time. Enforces P23 and P24."""
+"""Driver. The files that say that name directories were rewound. Enforces P23 and P24."""
 
 from __future__ import annotations
 
@@ -39,10 +39,12 @@ class WayBackMarks:
             # An operator removes `seen_txid` to accept the loss of edits (P19).
             await mark_way_back(self._disk, self._storage)
         self.went_back = is_way_back_marked(self._disk, self._storage)
-        ways = {path: self._way_in(path) for path in self._paths(f"{CURRENT}/{RESTORED}")}
-        self.restored = next(iter(ways.values()), None)
-        if any(way != self.restored for way in ways.values()):
-            found = ", ".join(f"{path} has transaction {way.txid}" for path, way in ways.items())
+        restores = {path: self._restore_in(path) for path in self._paths(f"{CURRENT}/{RESTORED}")}
+        self.restored = next(iter(restores.values()), None)
+        if any(one != self.restored for one in restores.values()):
+            found = ", ".join(
+                f"{path} has transaction {one.txid}" for path, one in restores.items()
+            )
             raise StorageError(f"the name directories are from different restores: {found}")
 
     async def clear_went_back(self) -> None:
@@ -53,7 +55,7 @@ class WayBackMarks:
         self.restored = None
         await self._remove(f"{CURRENT}/{RESTORED}")
 
-    def _way_in(self, path: str) -> WayBack:
+    def _restore_in(self, path: str) -> WayBack:
         try:
             return WayBack.decode(self._disk.read(path, limit=MARK_BYTES_MAX))
         except (TypeError, ValueError) as error:
