@@ -200,6 +200,8 @@ class Acceptor:
         first = TxId(request.txid)
         self.abort_segment(effects)
         self._check_startable(first, request.reqInfo.epoch)
+        if request.reqInfo.epoch != self.state.writer_epoch:
+            self._set_stale_copies_aside(first, effects)
         # A writer starts a segment only if no recovery can restore it, so a recovery that was
         # accepted for it earlier is obsolete.
         self.drop_accepted(first, effects)
@@ -294,7 +296,7 @@ class Acceptor:
         # discardSegments(0) leaves -1, which is not a transaction and does not fit a uint64.
         if self.state.committed >= 0:
             reply.lastCommittedTxId = self.state.committed
-        return reply
+        return with_lineage(reply, self.state.lineage)
 
     def accept_recovery(
         self, request: qjournal.AcceptRecoveryRequestProto, effects: list[Effect]
@@ -485,7 +487,7 @@ class Acceptor:
         self, info: qjournal.RequestInfoProto, effects: list[Effect], decided_txid: int = 0
     ) -> None:
         """Checks a writer's request other than a batch, and stores its lineage (Q9). The request
-        shows that the log up to `decided_txid` is final."""
+        shows that a final segment ends at `decided_txid`."""
         self.check_ready()
         own, theirs = self.state.lineage, lineage_in(info)
         if (why := contradiction(own, theirs)) or (own.has_diverged and not theirs):
@@ -496,7 +498,8 @@ class Acceptor:
             )
         self._check_request(info, effects)
         if theirs:
-            self.keep_lineage(own.merged(theirs.with_decided(decided_txid)), effects)
+            theirs = theirs.with_decided(decided_txid, ends_segment=True)
+            self.keep_lineage(own.merged(theirs), effects)
 
     def keep_lineage(self, lineage: Lineage, effects: list[Effect]) -> None:
         """Stores a lineage. A majority has promised its epoch, so this journal promises it too."""
@@ -635,6 +638,17 @@ class Acceptor:
                 f"The log file {self.log_file(existing)} was written in epoch {epoch} already"
             )
 
+    def _set_stale_copies_aside(self, before: TxId, effects: list[Effect]) -> None:
+        """Keeps a new writer epoch from making stale copies look current (Q9). A majority has
+        finalized all segments before the one that a writer starts."""
+        for segment in self.in_order():
+            first = segment.first_txid
+            is_unfinished = not segment.finalized and segment.last_txid and first < before
+            if is_unfinished and self.state.lineage.is_stale(first, self._seen_epoch(first)):
+                self.drop_accepted(first, effects)
+                effects.append(SetAside(segment, ".stale"))
+                del self.state.segments[first]
+
     def _check_written_end(self, first: TxId, last: TxId, effects: list[Effect]) -> None:
         effects.append(CloseSegment(first, trim=True))
         self.open_first = None
@@ -652,8 +666,10 @@ class Acceptor:
         # Two copies that end at the same txid are surely equal only if the same epoch wrote them.
         # Otherwise a replaced writer may have written one, and its successor the other. Hadoop
         # compares only the lengths, which can lose transactions (see test_recovery).
-        seen = max(self.state.writer_epoch, self._accepted_epoch(current.first_txid))
-        return layout.seen_epoch_of(url) != seen
+        return layout.seen_epoch_of(url) != self._seen_epoch(current.first_txid)
+
+    def _seen_epoch(self, first: TxId) -> Epoch:
+        return max(self.state.writer_epoch, self._accepted_epoch(first))
 
     def _accepted_epoch(self, first: TxId) -> Epoch:
         accepted = self.state.accepted.get(first)

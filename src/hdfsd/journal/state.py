@@ -117,6 +117,12 @@ class JournalState:
         return upgrade.PREVIOUS_TMP in self.siblings
 
     @property
+    def ends_finalized(self) -> bool:
+        """Whether the highest transaction is the last one of a finalized segment."""
+        ends = (one.last_txid for one in reversed(self.segments.values()) if one.finalized)
+        return next(ends, None) == self.highest_txid
+
+    @property
     def highest_txid(self) -> TxId:
         """The last transaction of the newest segment that is not empty; 0 if there is none."""
         ends = (s.last_txid for s in self.since(TXID_MAX) if s.last_txid is not None)

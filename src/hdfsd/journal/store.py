@@ -170,7 +170,7 @@ class JournalStore:
         lineage = read_lineage(self._disk, self.current)
         # The file is outdated if Hadoop or an earlier release has served a later writer.
         if lineage.epoch > state.writer_epoch or lineage.begun_epoch == state.writer_epoch:
-            state.lineage = lineage.up_to(state.highest_txid)
+            state.lineage = lineage.up_to(state.highest_txid, ends_segment=state.ends_finalized)
         return state
 
     async def _heal_small_files(self) -> None:

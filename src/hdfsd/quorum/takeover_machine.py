@@ -25,7 +25,8 @@ from hdfsd.quorum.restore_point import RESTORED_EPOCH
 from hdfsd.quorum.tally import Progress, Tally, VoteResult
 from hdfsd.quorum.voters import Voters
 from hdfsd.quorum.writer_state import MOVED_EPOCH, next_epoch, segment_to_recover
-from hdfsd.storage.lineage import UNKNOWN, Timeline
+from hdfsd.storage.journal_members import lineage_in
+from hdfsd.storage.lineage import UNKNOWN, Proposal, Timeline
 from hdfsd.wire.messages import qjournal
 
 STALL_MS = 1_000
@@ -168,10 +169,16 @@ class Takeover:
             self._give_up(QuorumLost(f"prepareRecovery({self.first_txid})", reasons))
         # If all have answered and no choice is possible, `decide` reports the lost edits (Q1).
         self.decision, self.finished = recovery.decide(copies), recovery.finalized_on(copies)
+        # An accepted copy has the epoch of its proposal, and only that proposal shows its origin.
+        known = {one for answer in votes.answers.values() for one in lineage_in(answer).proposals}
+        self.lineage = self.lineage.with_proposals(known)
         if self.decision.segment is None:
             self._advance(Event.NO_SEGMENT)
             return
         self._end_at(self.decision.segment.last_txid)
+        if (seen_epoch := self.decision.seen_epoch) is not None:
+            proposal = Proposal(self.epoch, self.first_txid, self.last_txid, seen_epoch)
+            self.lineage = self.lineage.with_proposals([proposal])
         is_final = self._voters.is_quorum(self.finished)
         self._advance(Event.ALREADY_FINAL if is_final else Event.SUCCEEDED)
 

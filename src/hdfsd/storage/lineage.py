@@ -23,7 +23,7 @@ K = TypeVar("K")
 LINEAGE_FILE = "hdfsd-lineage"
 """The name of the file in `current` of a journal or a name directory. Hadoop ignores it."""
 TIMELINES_MAX = 128
-LINEAGE_BYTES_MAX = 1 << 14
+LINEAGE_BYTES_MAX = 1 << 15
 TOKEN_LIMIT = 1 << 48
 
 
@@ -42,6 +42,18 @@ class Decided(NamedTuple):
 
     epoch: int = 0
     txid: int = 0
+    ends_segment: bool = False
+    """Whether a segment is known to end at `txid`."""
+
+
+class Proposal(NamedTuple):
+    """The unfinished copy of a segment that the recovery of `epoch` has chosen."""
+
+    epoch: int
+    first_txid: int
+    last_txid: int
+    seen_epoch: int
+    """The epoch in which the copy was written or accepted, or 0 if that is unknown."""
 
 
 NOTHING_DECIDED = Decided()
@@ -57,6 +69,7 @@ class Lineage:
     decided: Decided = NOTHING_DECIDED
     has_diverged: bool = False
     """Whether a writer or a majority has contradicted this copy, and none has agreed since."""
+    proposals: tuple[Proposal, ...] = ()
 
     def __bool__(self) -> bool:
         return bool(self.timelines)
@@ -82,6 +95,12 @@ class Lineage:
                 return one if one.epoch >= self.complete_from else None
         return None
 
+    def is_stale(self, first_txid: int, seen_epoch: int) -> bool:
+        """Returns whether a copy is older than the timeline of its segment. A later writer has then
+        started that segment again."""
+        timeline = self.timeline_at(first_txid)
+        return timeline is not None and 0 < seen_epoch < timeline.epoch
+
     def followed_by(self, timeline: Timeline, *, is_complete: bool) -> Lineage:
         """Returns the lineage of a new writer. `is_complete` says that this lineage is the newest
         of a quorum in which every JournalNode has one."""
@@ -90,7 +109,7 @@ class Lineage:
             return alone
         kept = (*self.timelines, timeline)[-TIMELINES_MAX:]
         complete_from = self.complete_from if is_complete else timeline.epoch
-        return Lineage(kept, max(complete_from, kept[0].epoch))
+        return Lineage(kept, max(complete_from, kept[0].epoch)).with_proposals(self.proposals)
 
     def begun_at(self, first_txid: int) -> Lineage:
         """Gives the newest timeline its first txid, unless it has one."""
@@ -99,24 +118,36 @@ class Lineage:
         *earlier, own = self.timelines
         return replace(self, timelines=(*earlier, own._replace(first_txid=first_txid)))
 
-    def with_decided(self, txid: int) -> Lineage:
-        return replace(self, decided=Decided(self.epoch, txid)) if txid > 0 else self
+    def with_proposals(self, proposals: Iterable[Proposal]) -> Lineage:
+        """Adds proposals, and forgets those that are older than all timelines."""
+        if not self:
+            return self
+        by_epoch = {one.epoch: one for one in sorted((*self.proposals, *proposals))}
+        kept = [one for one in by_epoch.values() if one.epoch >= self.timelines[0].epoch]
+        return replace(self, proposals=tuple(kept[-TIMELINES_MAX:]))
 
-    def up_to(self, txid: int) -> Lineage:
+    def with_decided(self, txid: int, *, ends_segment: bool = False) -> Lineage:
+        return replace(self, decided=Decided(self.epoch, txid, ends_segment)) if txid > 0 else self
+
+    def up_to(self, txid: int, *, ends_segment: bool = False) -> Lineage:
         """Returns the lineage of a copy that holds nothing after `txid`."""
-        return replace(self, decided=self.decided._replace(txid=min(txid, self.decided.txid)))
+        if txid >= self.decided.txid:
+            return self
+        return replace(self, decided=Decided(self.decided.epoch, txid, ends_segment))
 
     def merged(self, other: Lineage) -> Lineage:
         """Returns what this copy knows after it has agreed with `other`."""
         newer = newest_lineage([self, other])
         facts = [self.decided, other.decided] if self.shares_era(other) else [newer.decided]
-        decided = max(facts, key=lambda one: (one.txid, -one.epoch))
-        return Lineage(newer.timelines, newer.complete_from, decided)
+        epoch, txid, _ = max(facts, key=lambda one: (one.txid, -one.epoch))
+        decided = Decided(epoch, txid, any(one.ends_segment for one in facts if one.txid == txid))
+        proposals = self.proposals + other.proposals
+        return Lineage(newer.timelines, newer.complete_from, decided).with_proposals(proposals)
 
     @cached_property
     def encoded(self) -> bytes:
         """The form in messages and files: a CRC-32, a blank and a line of JSON."""
-        fields = self.timelines, self.complete_from, self.decided, self.has_diverged
+        fields = self.timelines, self.complete_from, self.decided, self.has_diverged, self.proposals
         body = json.dumps(fields, separators=(",", ":")).encode()
         return b"%08x %s\n" % (zlib.crc32(body), body)
 
@@ -131,10 +162,11 @@ def parse_lineage(data: bytes, where: str) -> Lineage:
     if checksum != b"%08x" % zlib.crc32(body):
         raise CorruptData(where, 0, "the lineage has a wrong checksum")
     try:
-        rows, complete_from, decided, has_diverged = json.loads(body)
+        rows, complete_from, (epoch, txid, is_end), has_diverged, chosen = json.loads(body)
         timelines = tuple(Timeline(*map(int, row)) for row in rows)
-        fact = Decided(*map(int, decided))
-        return Lineage(timelines, int(complete_from), fact, bool(has_diverged))
+        proposals = tuple(Proposal(*map(int, row)) for row in chosen)
+        fact = Decided(int(epoch), int(txid), bool(is_end))
+        return Lineage(timelines, int(complete_from), fact, bool(has_diverged), proposals)
     except (TypeError, ValueError, OverflowError, RecursionError) as error:
         raise CorruptData(where, 0, f"not a lineage: {error}") from None
 
@@ -150,7 +182,12 @@ def contradiction(one: Lineage, other: Lineage) -> str:
     """Returns why two copies can't belong to the same history, or "" if they can."""
     if one is other:
         return ""
-    return _ignored_by(one, other) or _ignored_by(other, one)
+    return (
+        _ignored_by(one, other)
+        or _ignored_by(other, one)
+        or _recovered_otherwise(one, other)
+        or _recovered_otherwise(other, one)
+    )
 
 
 def _ignored_by(one: Lineage, other: Lineage) -> str:
@@ -159,7 +196,7 @@ def _ignored_by(one: Lineage, other: Lineage) -> str:
         return f"the histories have diverged before epoch {other.complete_from}"
     if not one.shares_era(other):
         return ""
-    epoch, txid = one.decided
+    epoch, txid, _ = one.decided
     for later in reversed(other.timelines):
         if later.epoch <= epoch:
             break
@@ -181,6 +218,23 @@ def _ignored_by(one: Lineage, other: Lineage) -> str:
     if written and one.decided.epoch < other.epoch and written.epoch >= other.complete_from:
         if written not in other.timelines:
             return f"epoch {other.epoch} did not know that epoch {written.epoch} had written"
+    return ""
+
+
+def _recovered_otherwise(one: Lineage, other: Lineage) -> str:
+    """Returns a proposal of `other` that differs from a segment that was final before it. In the
+    same history, every later recovery finds the final copy on its quorum (P3)."""
+    decided = one.decided
+    for epoch, first, last, seen_epoch in reversed(other.proposals):
+        if epoch <= decided.epoch or not one.shares_era(other):
+            break
+        if first > decided.txid:
+            continue
+        at_end = one.timeline_at(min(last, decided.txid))
+        spans_timelines = at_end is not None and at_end.first_txid > first
+        is_longer = decided.ends_segment and last > decided.txid
+        if spans_timelines or is_longer or one.is_stale(first, seen_epoch):
+            return f"epoch {epoch} recovered another copy of the final segment {first}"
     return ""
 
 

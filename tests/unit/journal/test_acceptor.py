@@ -39,6 +39,8 @@ from hdfsd.journal.effects import (
 )
 from hdfsd.journal.requests import REQUESTS, step
 from hdfsd.journal.state import Accepted, JournalState, Segment
+from hdfsd.storage.journal_members import with_lineage
+from hdfsd.storage.lineage import Lineage, Timeline
 from hdfsd.wire.messages import Message, hdfs_server, qjournal
 from tests.support.edit_frames import frame
 
@@ -686,3 +688,15 @@ def test_describe() -> None:
     assert journal.describe() == (
         "promised=2 writer=2; 1..10 finalized; 11..12 in progress open; accepted 1..3 in epoch 2"
     )
+
+
+@pytest.mark.parametrize(("began_at", "is_stale"), [(4, True), (5, False)])
+def test_a_stale_copy_does_not_get_a_new_writer_epoch(began_at: int, is_stale: bool) -> None:
+    journal = acceptor(segment(1, 3, finalized=True), segment(4, 5))
+    request = qjournal.StartLogSegmentRequestProto(txid=9, reqInfo={"epoch": 2})
+    with_lineage(request.reqInfo, Lineage((Timeline(1, 1, 1), Timeline(2, 2, began_at)), 1))
+    effects = step(journal, "start_log_segment", request)
+    earlier = effects[: effects.index(PersistWriterEpoch(Epoch(2)))]
+    assert (SetAside(segment(4, 5), ".stale") in earlier) == is_stale
+    assert list(journal.state.segments) == ([1, 9] if is_stale else [1, 4, 9])
+    assert journal.state.ends_finalized == is_stale

@@ -12,8 +12,8 @@ from hdfsd.quorum.failures import Refused, ShortRecovery, Stalled
 from hdfsd.quorum.takeover_machine import Step, Takeover
 from hdfsd.quorum.tally import Progress, Tally
 from hdfsd.quorum.voters import Voters
-from hdfsd.storage.journal_members import OUTDATED
-from hdfsd.storage.lineage import Lineage, Timeline
+from hdfsd.storage.journal_members import OUTDATED, with_lineage
+from hdfsd.storage.lineage import Lineage, Proposal, Timeline
 from hdfsd.wire.messages import qjournal
 
 
@@ -90,6 +90,19 @@ def test_a_short_recovery_needs_the_newest_segment_of_every_journal(second: str)
     else:
         machine.on_copies(copies("abc", 5), "")
         assert (machine.step, machine.epoch, machine.last_txid) == (Step.ACCEPT, 2, 5)
+
+
+def test_the_lineage_records_the_chosen_copy_and_its_origin() -> None:
+    machine, votes = Takeover(), promises("a")
+    known, origin = Lineage((Timeline(1, 1, 1), Timeline(2, 2))), Proposal(2, 4, 5, 1)
+    machine.on_states({"a": Epoch(2)}, Epoch(0))
+    votes.answer("b", qjournal.NewEpochResponseProto(), lineage=known)
+    machine.on_promises(votes, token=7, now_ms=0)
+    machine.on_members_stored(Voters(["abc"]))
+    answer = with_lineage(copies("c", 5).answers["c"], known.with_proposals([origin]))
+    answer.acceptedInEpoch = 2
+    machine.on_copies(votes_of("bc", answer), "")
+    assert machine.lineage.proposals == (origin, Proposal(3, 4, 5, 2))
 
 
 def test_a_replaced_writer_does_not_wait_for_another_quorum() -> None:

@@ -9,7 +9,7 @@ import pytest
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.storage import lineage
-from hdfsd.storage.lineage import UNKNOWN, Decided, Lineage, Timeline
+from hdfsd.storage.lineage import UNKNOWN, Decided, Lineage, Proposal, Timeline
 
 A, B, C = Timeline(1, 11, 1), Timeline(2, 22, 7), Timeline(3, 33, 9)
 OTHER_B, NEXT_ERA = B._replace(token=23), Timeline((1 << 32) + 1, 44, 3)
@@ -66,6 +66,39 @@ def test_the_remaining_copies_agree(copies: list[Lineage], left_out: list[int]) 
     assert lineage.diverged(dict(enumerate(copies))) == left_out
 
 
+@pytest.mark.parametrize(
+    ("proposal", "at_an_end", "elsewhere"),
+    [
+        (Proposal(3, 7, 8, 2), False, False),
+        (Proposal(3, 7, 8, 1), True, True),
+        (Proposal(3, 7, 8, 0), False, False),
+        (Proposal(3, 7, 9, 2), True, False),
+        (Proposal(3, 8, 9, 2), True, False),
+        (Proposal(3, 6, 7, 2), True, True),
+        (Proposal(3, 9, 9, 1), False, False),
+        (Proposal(2, 7, 9, 1), False, False),
+    ],
+)
+def test_a_later_recovery_must_choose_the_final_copy(
+    proposal: Proposal, at_an_end: bool, elsewhere: bool
+) -> None:
+    later = of(A, B, Timeline(3, 33)).with_proposals([proposal])
+    final = of(A, B).with_decided(8, ends_segment=True)
+    clipped = of(A, B).with_decided(20, ends_segment=True).up_to(8)
+    for own, differs in (final.up_to(8), at_an_end), (clipped, elsewhere):
+        assert bool(lineage.contradiction(own, later)) == differs
+        assert bool(lineage.contradiction(later, own)) == differs
+    assert clipped.merged(final) == final
+
+
+def test_proposals_last_as_long_as_their_era() -> None:
+    own = of(A, B).with_proposals([Proposal(2, 1, 6, 1)])
+    assert own.merged(of(A, B, C)).proposals == of(A, B, C).merged(own).proposals == own.proposals
+    assert own.merged(of(NEXT_ERA)) == of(NEXT_ERA)
+    rewound = of(NEXT_ERA).with_proposals([Proposal(NEXT_ERA.epoch, 1, 9, 1)])
+    assert not lineage.contradiction(own.with_decided(6, ends_segment=True), rewound)
+
+
 def test_a_new_timeline_gets_its_first_txid_once() -> None:
     new = marked(of(A, txid=5)).followed_by(Timeline(2, 22), is_complete=True)
     assert (new.epoch, new.begun_epoch, new.timeline_at(9)) == (2, 1, A)
@@ -79,7 +112,7 @@ def test_a_new_timeline_gets_its_first_txid_once() -> None:
 def test_a_merge_keeps_the_newest_timelines_and_the_strongest_fact() -> None:
     old, new = marked(of(A, txid=6)), of(A, B, txid=6)
     assert old.merged(new) == new.merged(old) == Lineage((A, B), 1, Decided(1, 6))
-    assert old.merged(of(A, B, txid=8)).decided == (2, 8)
+    assert old.merged(of(A, B, txid=8)).decided == Decided(2, 8)
     assert of(A, Timeline(2, 22)).merged(of(A, B)) == of(A, B)
     assert old.merged(of(NEXT_ERA)) == of(NEXT_ERA)
     assert [new.up_to(txid).decided.txid for txid in (5, 9)] == [5, 6]
@@ -89,11 +122,15 @@ def test_the_longest_lineage_is_read_back() -> None:
     found, large = UNKNOWN, 1 << 62
     for epoch in range(large, large + 200):
         found = found.followed_by(Timeline(epoch, lineage.TOKEN_LIMIT, large), is_complete=True)
+        found = found.with_proposals([Proposal(epoch, large, large, large)])
+    assert len(found.proposals) == 128
     assert (len(found.timelines), found.complete_from) == (128, large + 72)
     assert lineage.parse_lineage(marked(found).encoded, "file") == marked(found)
 
 
-@pytest.mark.parametrize("body", [b"{", b"[]", b"[[[1]],1,[0,0],0]", b"[[],1e999,[],0]"])
+@pytest.mark.parametrize(
+    "body", [b"{", b"[]", b"[[[1]],1,[0,0,0],0,[]]", b"[[],1e999,[0,0,0],0,[]]"]
+)
 def test_damage_is_noticed(body: bytes) -> None:
     for checksum, cause in (zlib.crc32(body), "not a lineage"), (1, "wrong checksum"):
         with pytest.raises(CorruptData, match=cause):
