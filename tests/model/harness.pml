@@ -32,7 +32,7 @@ byte dice;
   BOUND(takeovers); BOUND(writers); BOUND(txids); BOUND(put_back); BOUND(witness); \
   BOUND(writers_survive); BOUND(only_syncers_return); BOUND(rules); BOUND(checked); \
   BOUND(prints); BUDGET(calm_steps); BUDGET(cuts); BUDGET(restarts); BUDGET(syncs); \
-  BUDGET(damages); BUDGET(snapshots); BOUND(put_back_after); BOUND(omits_stale_copies) }
+  BUDGET(damages); BUDGET(snapshots); BOUND(put_back_after) }
 
 #if defined(SEARCH) && NODES == 3
 /* The JournalNodes are interchangeable, so sorting them saves up to five states in six. */
@@ -60,11 +60,12 @@ inline swap_in_sets() {
 #endif
 
 inline print_lineage(shown) {
-  printf(" from=%d decided=%d:%d diverged=%d",
-         shown.complete_from, shown.decided_epoch, shown.decided_txid, shown.has_diverged);
+  printf(" from=%d decided=%d:%d:%d diverged=%d", shown.complete_from,
+         shown.decided_epoch, shown.decided_txid, shown.ends_segment, shown.has_diverged);
   EACH_EPOCH(ep) {
     WHEN(TOKEN(shown, ep)) printf(" (%d,%d,%d)", ep, TOKEN(shown, ep), FIRST(shown, ep)) END
   }
+  EACH_EPOCH(ep) { WHEN(PROPOSAL(shown, ep)) printf(" %d:%d", ep, PROPOSAL(shown, ep)) END }
   printf("\n")
 }
 

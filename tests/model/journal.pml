@@ -72,7 +72,6 @@ inline check_copies() {
 }
 
 /* These conditions say which sets of JournalNodes a step may choose. */
-#define READS_ANSWERS (action == TAKE_OVER || action == NEW_EPOCH || action == PREPARE)
 #define MAY_REACH(set) \
   (left.calm_steps || WITNESS_IS_REACHABLE && READS_ANSWERS -> set == OLD_SET : \
   (is_put_back && bound.only_syncers_return -> set == copied : \
@@ -159,7 +158,6 @@ end:
          sort_nodes();
          skip
        }
-       WHEN(is_left_out) break END;
        roll_dice()
      }
   od

@@ -54,7 +54,7 @@ inline admit() {
        sent.decided_txid = (W.seen_epoch -> W.first - 1 : W.last)
     :: else
     fi;
-    WHEN(sent.decided_txid) sent.decided_epoch = W.epoch END;
+    WHEN(sent.decided_txid) sent.decided_epoch = W.epoch; sent.ends_segment = true END;
     merge(N.lineage, sent);
     N.lineage.has_diverged = false
   END
@@ -88,9 +88,22 @@ inline finalize_log_segment() {
   END
 }
 
+#define EARLIER SEGMENT(jn, seg)
+inline set_stale_copies_aside() {
+  for (seg : 1 .. W.first - 1) {
+    timeline_at(N.lineage, seg);
+    WHEN(EARLIER.last && !EARLIER.is_final && MAX(N.writer_epoch, EARLIER.accepted_epoch) < owner)
+      drop_accepted(EARLIER);
+      set_segment(EARLIER, 0, 0, false);
+      EARLIER.exists = false
+    END
+  }
+}
+
 inline start_log_segment() {
   N.open_first = 0;
   UNLESS_REFUSED(!S.is_final && S.last <= W.first && (IS_EMPTY(S) || W.epoch != N.writer_epoch))
+    WHEN(USES(STALE_COPY_ASIDE)) set_stale_copies_aside() END;
     drop_accepted(S);
     set_segment(S, 0, 0, false);
     N.writer_epoch = W.epoch;
@@ -136,7 +149,11 @@ inline restart() {
   N.has_had_writer = false;
   highest = 0;
   EACH_SEGMENT(seg) { highest = MAX((SEGMENT(jn, seg).is_final -> 0 : highest), SEGMENT(jn, seg).last) }
-  N.lineage.decided_txid = MIN(N.lineage.decided_txid, highest);
+  WHEN(highest < N.lineage.decided_txid)
+    N.lineage.decided_txid = highest;
+    N.lineage.ends_segment = false;
+    EACH_SEGMENT(seg) { WHEN(EARLIER.is_final) N.lineage.ends_segment = (EARLIER.last == highest) END }
+  END;
   begun_epoch = 0;
   EACH_EPOCH(ep) { WHEN(FIRST(N.lineage, ep)) begun_epoch = ep END }
   WHEN(N.lineage.epoch <= N.writer_epoch && begun_epoch != N.writer_epoch)

@@ -2,7 +2,7 @@
 
 #define PROGRESS(l) (l.epoch -> 8 * l.epoch + FIRST(l, l.epoch) : 0)
 
-hidden byte contradicts, owner, opponents, worst, worst_doubt, doubt;
+hidden byte contradicts, owner, opponents, worst, worst_doubt, doubt, proposer, proposal, common_end;
 
 inline copy_timelines(target, origin) {
   EACH_EPOCH(ep) { TOKEN(target, ep) = TOKEN(origin, ep); FIRST(target, ep) = FIRST(origin, ep) }
@@ -14,16 +14,29 @@ inline copy_lineage(duplicate, original) {
   copy_timelines(duplicate, original);
   duplicate.decided_epoch = original.decided_epoch;
   duplicate.decided_txid = original.decided_txid;
+  duplicate.ends_segment = original.ends_segment;
+  EACH_EPOCH(ep) { PROPOSAL(duplicate, ep) = PROPOSAL(original, ep) }
   duplicate.has_diverged = original.has_diverged
 }
 
+inline add_proposals(learner, teacher) {
+  proposer = 0; /* It stays 0 before the first timeline. */
+  EACH_EPOCH(ep) {
+    proposer = proposer | TOKEN(learner, ep);
+    PROPOSAL(learner, ep) = (proposer -> MAX(PROPOSAL(learner, ep), PROPOSAL(teacher, ep)) : 0)
+  }
+}
+
 inline merge(own, theirs) {
+  own.ends_segment = (own.ends_segment && own.decided_txid >= theirs.decided_txid ||
+                      theirs.ends_segment && theirs.decided_txid >= own.decided_txid);
   WHEN(!own.epoch || theirs.decided_txid > own.decided_txid ||
        theirs.decided_txid == own.decided_txid && theirs.decided_epoch < own.decided_epoch)
     own.decided_epoch = theirs.decided_epoch;
     own.decided_txid = theirs.decided_txid
   END;
-  WHEN(PROGRESS(theirs) > PROGRESS(own)) copy_timelines(own, theirs) END
+  WHEN(PROGRESS(theirs) > PROGRESS(own)) copy_timelines(own, theirs) END;
+  add_proposals(own, theirs)
 }
 
 /* Sets `owner` to the epoch of the timeline of a transaction, or to 0 if that is unknown. */
@@ -48,6 +61,17 @@ inline find_ignored(one, other) {
     timeline_at(one, one.decided_txid);
     contradicts = (contradicts || owner >= other.complete_from && !SAME_TIMELINE(one, other, owner))
   END;
+  for (proposer : one.decided_epoch + 1 .. other.epoch) {
+    proposal = PROPOSAL(other, proposer);
+    WHEN(proposal && proposal / 32 <= one.decided_txid)
+      timeline_at(one, proposal / 32);
+      contradicts = (contradicts || USES(STALE_PROPOSAL) && proposal % 8 < owner ||
+        USES(LONGER_PROPOSAL) && one.ends_segment && proposal / 8 % 4 > one.decided_txid);
+      common_end = MIN(proposal / 8 % 4, one.decided_txid);
+      timeline_at(one, common_end);
+      WHEN(USES(LONGER_PROPOSAL) && owner && FIRST(one, owner) > proposal / 32) contradicts = true END
+    END
+  }
   contradicts = (contradicts || one.has_diverged && one.epoch < other.complete_from)
 }
 

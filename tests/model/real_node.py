@@ -29,9 +29,13 @@ def describe_log(log: Log) -> str:
 
 
 def describe_lineage(lineage: Lineage) -> str:
-    epoch, txid = lineage.decided
-    head = f"from={lineage.complete_from} decided={epoch}:{txid} diverged={lineage.has_diverged:d}"
-    return head + "".join(f" ({t.epoch},{t.token},{t.first_txid})" for t in lineage.timelines)
+    decided = ":".join(f"{one:d}" for one in lineage.decided)
+    head = f"from={lineage.complete_from} decided={decided} diverged={lineage.has_diverged:d}"
+    timelines = [f"({t.epoch},{t.token},{t.first_txid})" for t in lineage.timelines]
+    proposals = [
+        f"{e}:{32 * first + 8 * last + seen}" for e, first, last, seen in lineage.proposals
+    ]
+    return " ".join([head, *timelines, *proposals])
 
 
 class Node:
@@ -87,7 +91,8 @@ class Node:
         """Loads the state again, as JournalStore does."""
         state, lineage = self.state, self.state.lineage
         is_current = lineage.epoch > state.writer_epoch or lineage.begun_epoch == state.writer_epoch
-        state.lineage = lineage.up_to(state.highest_txid) if is_current else UNKNOWN
+        lineage = lineage.up_to(state.highest_txid, ends_segment=state.ends_finalized)
+        state.lineage = lineage if is_current else UNKNOWN
         self.acceptor.reset(state)
 
     def damage(self, first: TxId) -> None:

@@ -1,7 +1,8 @@
 """Driver. Repeats a path of the model with the product's cores, and compares the states.
 
-Only the choices come from the model: who acts, and which messages arrive. The order of a writer's
-requests is restated here, because the product has it in asynchronous drivers.
+Only the choices come from the model: who acts, and which messages arrive. The product's
+`Takeover` decides everything up to the first segment. The order of the later requests is restated
+here, because the product has it in asynchronous drivers.
 """
 
 from __future__ import annotations
@@ -11,22 +12,32 @@ from dataclasses import dataclass
 from itertools import combinations, count, product
 from typing import Any
 
-from hdfsd.base.errors import InvariantBroken
+from hdfsd.base.errors import InvariantBroken, QuorumLost
 from hdfsd.base.ids import Epoch, NodeId, TxId
 from hdfsd.editlog.codec import encode
 from hdfsd.editlog.ops import StartLogSegmentOp
-from hdfsd.journal.state import NO_EPOCH, JournalState
-from hdfsd.quorum import recovery
-from hdfsd.quorum.takeover_machine import copies_in
+from hdfsd.journal.state import JournalState
+from hdfsd.quorum.takeover_machine import Step as Stage
+from hdfsd.quorum.takeover_machine import Takeover
 from hdfsd.quorum.tally import Tally, VoteResult
-from hdfsd.quorum.writer_state import next_epoch, segment_to_recover
+from hdfsd.quorum.voters import Voters
 from hdfsd.storage.journal_members import Membership, attach, lineage_in, with_lineage
-from hdfsd.storage.lineage import UNKNOWN, Lineage, Timeline, contradiction, foreign_timeline
+from hdfsd.storage.lineage import UNKNOWN, Lineage, contradiction, foreign_timeline
 from hdfsd.wire.messages import Message, qjournal
 from tests.model.real_node import ADDRESSES, STORAGE, Log, Node, describe_lineage, describe_log
 from tests.model.spin import Bounds, Rule, Step, Witness, describe
 
 NAMES = [NodeId(str(address)) for address in ADDRESSES]
+PHASES = {
+    Stage.PROPOSE: "NEW_EPOCH",
+    Stage.STORE_MEMBERS: "STORE_FOUND",
+    Stage.PREPARE: "PREPARE",
+    Stage.ACCEPT: "ACCEPT",
+    Stage.NOTIFY: "ACCEPT",
+    Stage.FINALIZE: "FINALIZE_RECOVERED",
+    Stage.CONFIRM: "HEARTBEAT",
+}
+"""The model's name for the first request of each step of a takeover."""
 
 
 @dataclass
@@ -35,14 +46,13 @@ class Writer:
 
     token: int
     record: Membership
+    takeover: Takeover
     phase: str = ""
-    epoch: Epoch = NO_EPOCH
     lineage: Lineage = UNKNOWN
     log: Log = ()
     first: int = 0
     committed: int = 0
     source: Node | None = None
-    seen_epoch: int | None = None
     finished: Collection[Node] = ()
     in_sync: Collection[Node] = ()
 
@@ -51,8 +61,8 @@ class Writer:
         return len(self.log)
 
     @property
-    def recovery_phase(self) -> str:
-        return "PREPARE" if self.first else "HEARTBEAT"
+    def epoch(self) -> Epoch:
+        return self.takeover.epoch
 
     def begin(self, action: str) -> None:
         """Makes the changes that precede a request."""
@@ -88,7 +98,8 @@ class Writer:
                     reqInfo=info, segmentTxId=first
                 )
             case "ACCEPT":
-                seen = "" if self.seen_epoch is None else f"&seenEpoch={self.seen_epoch}"
+                seen_epoch = self.takeover.decision.seen_epoch
+                seen = "" if seen_epoch is None else f"&seenEpoch={seen_epoch}"
                 state = qjournal.SegmentStateProto(
                     startTxId=first, endTxId=last, isInProgress=bool(seen)
                 )
@@ -128,6 +139,7 @@ class Cluster:
         """The log at the latest acknowledgement."""
         self._bounds = bounds
         self._applied = UNKNOWN
+        self._reaches_witnesses = False
         self._snapshots: dict[Node, tuple[JournalState, dict[int, Log]]] = {}
         self._tokens, self._serials = count(1), count()
 
@@ -163,6 +175,7 @@ class Cluster:
             node.damage(TxId(step.actor))
         elif step.action == "PUT_BACK":
             node.acceptor.state, node.logs = self._snapshots.pop(node)
+            self._reaches_witnesses = self._bounds.witness is Witness.JOURNALNODE
             if not self._bounds.writers_survive:
                 self.writers.clear()
         node.restart()
@@ -170,7 +183,8 @@ class Cluster:
     def _take_over(self, step: Step) -> Tally[Any]:
         heard = {n: self.nodes[NAMES[n]] for n in step.heard}
         record = max((node.record for node in heard.values()), key=lambda one: one.rank)
-        self.writers[step.actor] = Writer(next(self._tokens), record)
+        takeover = Takeover(reached_txid=self._applied.decided.txid)
+        self.writers[step.actor] = Writer(next(self._tokens), record, takeover)
         votes = _tally(record)
         for n, node in heard.items():
             if ADDRESSES[n] in record.voters:
@@ -180,7 +194,7 @@ class Cluster:
     def _send(self, step: Step) -> Tally[Any]:
         writer, action = self.writers[step.actor], step.action
         writer.begin(action)
-        votes = _tally(writer.record)
+        votes, late = _tally(writer.record), {}
         for n in map(ADDRESSES.index, writer.record.voters):
             name, node = NAMES[n], self.nodes[NAMES[n]]
             is_out_of_sync = action in ("JOURNAL", "FINALIZE") and node not in writer.in_sync
@@ -194,24 +208,20 @@ class Cluster:
                     node.logs[writer.first] = (*earlier, writer.token)
                 if answer is not None and n in step.heard:
                     votes.answer(name, answer, lineage=lineage_in(answer))
+                elif answer is not None:
+                    late[name] = answer
+        restarted = {name for name, node in self.nodes.items() if node.is_restarted}
+        if self._reaches_witnesses and writer.takeover.needs_witnesses(votes, restarted):
+            for name, answer in late.items():
+                votes.answer(name, answer, lineage=lineage_in(answer))
         return votes
 
     def _advance(self, writer: Writer, action: str, votes: Tally[Any]) -> str:
         """Returns the next phase of a writer whose request has got a quorum."""
+        if writer.record.is_joint and action.startswith("STORE"):
+            writer.record = writer.record.ended()
+            return action
         match action:
-            case "TAKE_OVER":
-                writer.epoch = next_epoch([*votes.answers.values(), Epoch(writer.record.epoch)])
-                return "NEW_EPOCH"
-            case "NEW_EPOCH":
-                return self._add_timeline(writer, votes)
-            case "PREPARE":
-                return self._choose_copy(writer, votes)
-            case "ACCEPT":
-                if not writer.finished:
-                    writer.lineage = writer.lineage.begun_at(writer.last + 1)
-                return "FINALIZE_RECOVERED"
-            case "HEARTBEAT" | "FINALIZE_RECOVERED":
-                return self._end_recovery(writer)
             case "START" | "JOURNAL":
                 writer.in_sync = [self.nodes[name] for name in votes.answers]
                 if action == "JOURNAL":
@@ -219,42 +229,49 @@ class Cluster:
                 return "JOURNAL"
             case "FINALIZE":
                 return "FILL_TARGET" if writer.record.target else "START"
-        if writer.record.is_joint:
-            writer.record = writer.record.ended()
-            return action
-        if action == "STORE_FOUND":
-            return writer.recovery_phase
-        return "JOURNAL" if writer.record.target else "START"
-
-    def _add_timeline(self, writer: Writer, votes: Tally[Any]) -> str:
-        if self._bounds.rules != Rule.NO_LINEAGE:
-            known, is_complete = votes.lineage()
-            timeline = Timeline(writer.epoch, writer.token)
-            writer.lineage = known.followed_by(timeline, is_complete=is_complete)
-        newest = {name: answer.lastSegmentTxId or None for name, answer in votes.answers.items()}
-        if first := segment_to_recover(newest.values()):
-            holder = next(self.nodes[name] for name in newest if newest[name] == first)
-            writer.first, writer.log = first, holder.logs[first][: first - 1]
-        return "STORE_FOUND" if writer.record.version else writer.recovery_phase
-
-    def _choose_copy(self, writer: Writer, votes: Tally[Any]) -> str:
-        answers = copies_in(votes)
-        if not votes.is_won_without(recovery.overclaiming(answers)):
-            return ""
+            case "STORE_CHANGE":
+                return "JOURNAL" if writer.record.target else "START"
+            case "ACCEPT" if writer.takeover.step is Stage.NOTIFY:
+                return "FINALIZE_RECOVERED"
         try:
-            decision = recovery.decide(recovery.outvote(answers, needed=0))
-        except InvariantBroken:
-            return ""
-        if decision.source is None:
-            return "HEARTBEAT"
-        writer.source, writer.seen_epoch = self.nodes[decision.source], decision.seen_epoch
-        writer.log = writer.source.logs[writer.first]
-        if votes.is_quorum(finished := recovery.finalized_on(answers)):
-            writer.finished = [self.nodes[name] for name in finished]
-        return "ACCEPT" if writer.last >= self._applied.decided.txid or votes.complete else ""
+            self._report(writer, votes)
+        except (QuorumLost, InvariantBroken):
+            return ""  # In the model, a further attempt is a new takeover.
+        stage, writer.lineage = writer.takeover.step, writer.takeover.lineage
+        if stage is Stage.FIND_END or (stage is Stage.STORE_MEMBERS and not writer.record.version):
+            return self._advance(writer, "", votes)  # These steps change no JournalNode.
+        return self._end_recovery(writer) if stage is Stage.DONE else PHASES[stage]
+
+    def _report(self, writer: Writer, votes: Tally[Any]) -> None:
+        """Passes the result of its step to the takeover, and notes the log that it has chosen."""
+        takeover = writer.takeover
+        match takeover.step:
+            case Stage.ASK:
+                takeover.on_states(votes.answers, Epoch(writer.record.epoch))
+            case Stage.PROPOSE:
+                token = None if self._bounds.rules == Rule.NO_LINEAGE else writer.token
+                takeover.on_promises(votes, token, now_ms=0)
+                if first := takeover.first_txid:
+                    holder = next(n for n, a in votes.answers.items() if a.lastSegmentTxId == first)
+                    writer.first, writer.log = first, self.nodes[holder].logs[first][: first - 1]
+            case Stage.STORE_MEMBERS:
+                takeover.on_members_stored(Voters(writer.record.quorums))
+            case Stage.PREPARE:
+                takeover.on_copies(votes, "no answer")
+                if takeover.decision.source:
+                    writer.source = self.nodes[takeover.decision.source]
+                    writer.log = writer.source.logs[writer.first]
+                if writer.takeover.step is Stage.NOTIFY:
+                    writer.finished = [self.nodes[name] for name in takeover.finished]
+            case Stage.ACCEPT:
+                takeover.on_accepted()
+            case Stage.FIND_END:
+                takeover.on_end_found(TxId(0))  # The model has no lists of segments.
+            case _:
+                takeover.on_done()
 
     def _end_recovery(self, writer: Writer) -> str:
-        writer.committed, writer.finished = writer.last, ()
+        writer.committed, writer.finished = writer.takeover.last_txid, ()
         seen_txid, journal = self._applied.decided.txid, writer.lineage.with_decided(writer.last)
         foreign = foreign_timeline(self._applied, journal, is_continued=writer.last > seen_txid)
         return "" if foreign or writer.last < seen_txid else "START"

@@ -33,7 +33,7 @@ class Property(IntFlag):
 
 
 class Rule(IntFlag):
-    """The rules that a search can switch off. The first four are the page's contradictions."""
+    """The rules that a search can switch off. The first four are numbered on the page."""
 
     NO_LINEAGE = 0
     BEGAN_TOO_EARLY = 1
@@ -47,7 +47,13 @@ class Rule(IntFlag):
     """A restarted JournalNode also makes newEpoch and prepareRecovery wait for witnesses."""
     ACCEPTED_IS_DECIDED = 64
     """acceptRecovery records that earlier segments are final, and so is a finalized copy."""
-    ALL = 127
+    STALE_PROPOSAL = 128
+    """No later recovery chooses a copy of a final segment that is older than its timeline."""
+    LONGER_PROPOSAL = 256
+    """No later recovery chooses a copy that goes beyond the end of a final segment."""
+    STALE_COPY_ASIDE = 512
+    """A JournalNode sets stale copies aside before its writer epoch rises."""
+    ALL = 1023
 
 
 class Witness(IntEnum):
@@ -87,9 +93,6 @@ class Bounds:
     """Whether the writers keep running during the put-back."""
     only_syncers_return: bool = False
     """Whether only syncers can reach the JournalNodes that were left out of the put-back."""
-    omits_stale_copies: bool = False
-    """Whether a path ends when a recovery chooses an unfinished copy that is older than the
-    timeline of its segment. The lineage assigns that copy to the wrong writer."""
     rules: Rule = Rule.ALL
     checked: Property = Property.ALL
 

@@ -9,7 +9,8 @@
 
 /* The class Bounds in spin.py explains these fields. `left` counts down what a path may use. */
 typedef Bounds {
-  byte takeovers, writers, txids, rules, checked, prints, omits_stale_copies;
+  byte takeovers, writers, txids, checked, prints;
+  short rules;
   byte put_back, put_back_after, witness, writers_survive, only_syncers_return
 }
 typedef Budget { byte calm_steps, cuts, restarts, syncs, damages, snapshots }
@@ -25,6 +26,9 @@ Budget left;
 #define EQUALLY_LONG_JOURNAL 16
 #define WITNESSES_IN_EACH_STEP 32
 #define ACCEPTED_IS_DECIDED 64
+#define STALE_PROPOSAL 128
+#define LONGER_PROPOSAL 256
+#define STALE_COPY_ASIDE 512
 #define USES(rule) (bound.rules & rule)
 
 #define NO_WITNESS 0
@@ -63,11 +67,14 @@ Budget left;
 
 typedef Lineage {
   byte epoch; /* The epoch is 0 if the lineage is unknown. */
-  byte tokens[EPOCH_MAX], firsts[EPOCH_MAX];
-  byte complete_from, decided_epoch, decided_txid, has_diverged
+  byte tokens[EPOCH_MAX], firsts[EPOCH_MAX], proposals[EPOCH_MAX];
+  byte complete_from, decided_epoch, decided_txid;
+  bit ends_segment, has_diverged
 }
 #define TOKEN(lineage, epoch) lineage.tokens[epoch - 1]
 #define FIRST(lineage, epoch) lineage.firsts[epoch - 1]
+/* A proposal is 32 * first txid + 8 * last txid + seen epoch. */
+#define PROPOSAL(lineage, epoch) lineage.proposals[epoch - 1]
 
 typedef Segment {
   bit exists, is_final, is_damaged, accepted_as_final;
@@ -100,6 +107,7 @@ typedef Writer {
   byte seen_epoch; /* This epoch of the chosen copy is 0 if that copy is finalized. */
   byte links, in_sync, source, finished; /* These fields are sets of JournalNodes. */
   bool hears_all; /* The takeover waits for the witnesses (Q10). */
+  bool all_promised; /* This field is set only if a NameNode is the witness. */
   Lineage lineage
 }
 
@@ -109,7 +117,6 @@ Writer writer[2];
 Lineage applied; /* A NameNode that is a witness has applied every acknowledged transaction. */
 byte takeovers, copied;
 bool is_put_back;
-bool is_left_out; /* The path ends here, because the bounds omit the recovery of a stale copy. */
 hidden Node blank;
 
 /* Each step begins with the choice of these values, and clears them at its end. */

@@ -9,7 +9,7 @@ import pytest
 from tests.model.replay import Cluster, replay
 from tests.model.spin import UNLIMITED, Bounds, Property, Rule, Spin, Witness, describe
 
-# These bounds leave out four cases that the design does not cover. LIMITS has a search for each.
+# These bounds leave out two cases that the design does not cover. LIMITS has a search for each.
 PUT_BACK = Bounds(
     takeovers=3,
     writers=1,
@@ -19,12 +19,11 @@ PUT_BACK = Bounds(
     put_back_after=2,
     calm_steps=3,
     writers_survive=False,
-    omits_stale_copies=True,
-    checked=Property.ALL & ~Property.NO_OVERLAP,
 )
 ONE_PUT_BACK = replace(PUT_BACK, put_back=1)
 JOURNALNODE_WITNESS = replace(ONE_PUT_BACK, witness=Witness.JOURNALNODE)
 NAMENODE_WITNESS = replace(PUT_BACK, witness=Witness.NAMENODE)
+TWO_CUTS = replace(ONE_PUT_BACK, cuts=2)
 FOUR_TAKEOVERS = replace(PUT_BACK, takeovers=4, cuts=0)
 FIVE_TAKEOVERS = replace(PUT_BACK, takeovers=5, put_back_after=3, txids=1, cuts=0)
 RETURNING_NODE = replace(PUT_BACK, put_back_after=1, cuts=0, syncs=1, only_syncers_return=True)
@@ -45,6 +44,7 @@ LARGE = {
     "namenode-witness": NAMENODE_WITNESS,
     "accepted-loss": replace(PUT_BACK, syncs=1),
     "accepted-loss-three-moments": replace(PUT_BACK, snapshots=3, put_back=3, cuts=0),
+    "accepted-loss-two-cuts": TWO_CUTS,
     "accepted-loss-four-takeovers": FOUR_TAKEOVERS,
     "accepted-loss-five-takeovers": FIVE_TAKEOVERS,
     "surviving-writer": replace(PUT_BACK, put_back_after=1, writers=2, writers_survive=True),
@@ -58,10 +58,11 @@ NEEDED_IN = {
     Rule.EQUALLY_LONG_JOURNAL: NAMENODE_WITNESS,
     Rule.WITNESSES_IN_EACH_STEP: JOURNALNODE_WITNESS,
     Rule.ACCEPTED_IS_DECIDED: FOUR_TAKEOVERS,
+    Rule.STALE_PROPOSAL: ONE_PUT_BACK,
+    Rule.LONGER_PROPOSAL: ONE_PUT_BACK,
+    Rule.STALE_COPY_ASIDE: TWO_CUTS,
 }
 LIMITS = {
-    "stale-copy": replace(ONE_PUT_BACK, omits_stale_copies=False, checked=Property.NO_MIXING),
-    "overlapping-segments": replace(ONE_PUT_BACK, checked=Property.NO_OVERLAP),
     "voter-without-lineage": replace(PUT_BACK, calm_steps=0, checked=Property.NO_MIXING),
     "deposed-writer-survives": replace(
         ONE_PUT_BACK, takeovers=2, writers=2, writers_survive=True, checked=Property.NO_LOSS
@@ -109,9 +110,8 @@ def test_each_rule_is_needed_and_the_cores_have_it(spin: Spin, rule: Rule) -> No
     path = spin.search(bounds, is_large=True).counterexample
     print(describe(path))  # noqa: T201
     assert path
-    if rule is not Rule.WITNESSES_IN_EACH_STEP:  # That rule is in a driver, which is not replayed.
-        with pytest.raises(AssertionError, match="The cores have"):
-            replay(path, bounds)
+    with pytest.raises(AssertionError, match="The cores have"):
+        replay(path, bounds)
 
 
 @pytest.mark.soak

@@ -1,12 +1,14 @@
-/* This file models quorum.takeover, quorum.recovery, quorum.writer and quorum.member_change.
-   `votes` is the set of JournalNodes whose answers writer W counts. */
+/* This file models quorum.takeover_machine, quorum.recovery, quorum.writer and
+   quorum.member_change. `votes` is the set of JournalNodes whose answers writer W counts. */
 
 hidden byte votes, asked, with_lineage, copy_rank, best_rank, final_last, credible, own_owner;
+#define READS_ANSWERS (action == TAKE_OVER || action == NEW_EPOCH || action == PREPARE)
 
 inline stop(ended) {
   ended.phase = 0; ended.token = 0; ended.epoch = 0; ended.record_epoch = 0; ended.version = 0;
   ended.log = 0; ended.first = 0; ended.last = 0; ended.committed = 0; ended.seen_epoch = 0;
   ended.links = 0; ended.in_sync = 0; ended.source = 0; ended.finished = 0; ended.hears_all = 0;
+  ended.all_promised = 0;
   copy_lineage(ended.lineage, blank.lineage)
 }
 
@@ -66,13 +68,22 @@ inline choose_epoch() {
 }
 
 #define RECOVERY (W.first -> PREPARE : HEARTBEAT)
+/* The log ends before a transaction that the NameNode has seen only if all have answered (Q10). */
+#define MAY_END (W.last >= applied.decided_txid || W.all_promised && SIZE(votes) == 3)
 
 inline add_timeline() {
   with_lineage = 0;
+  best_rank = 0;
   EACH_NODE(jn) {
     WHEN(HAS(votes, jn))
       WHEN(N.lineage.epoch) with_lineage = with_lineage | ONLY(jn) END;
-      WHEN(PROGRESS(N.lineage) > PROGRESS(W.lineage)) copy_timelines(W.lineage, N.lineage) END;
+      copy_rank = 4 * PROGRESS(N.lineage) + N.lineage.decided_txid;
+      WHEN(copy_rank > best_rank)
+        best_rank = copy_rank;
+        copy_lineage(W.lineage, blank.lineage);
+        copy_timelines(W.lineage, N.lineage);
+        add_proposals(W.lineage, N.lineage)
+      END;
       WHEN(newest[jn] > W.first)
         W.first = newest[jn];
         W.last = W.first - 1;
@@ -86,7 +97,8 @@ inline add_timeline() {
     WHEN(!IS_QUORUM(with_lineage, W.version)) W.lineage.complete_from = W.epoch END
   END;
   newest_writer = (is_put_back -> 0 : W.token);
-  W.phase = (W.version -> STORE_FOUND : RECOVERY)
+  W.all_promised = (applied.decided_txid && SIZE(votes) == 3);
+  W.phase = (W.version -> STORE_FOUND : (W.first || MAY_END -> RECOVERY : 0))
 }
 
 #define COUNTS_AS_FINAL (S.is_final || S.accepted_as_final)
@@ -95,6 +107,7 @@ inline add_timeline() {
 inline choose_copy() {
   best_rank = 0; final_last = 0; credible = 0; ok = true;
   EACH_NODE(jn) {
+    WHEN(HAS(votes, jn)) add_proposals(W.lineage, N.lineage) END;
     WHEN(HAS(votes, jn) && S.last)
       copy_rank = 64 * COUNTS_AS_FINAL + 8 * SEEN_EPOCH + S.last;
       WHEN(copy_rank > best_rank)
@@ -108,12 +121,12 @@ inline choose_copy() {
   EACH_NODE(jn) { WHEN(N.committed <= W.last) credible = credible | ONLY(jn) END }
   ok = (ok && IS_QUORUM(votes & credible, W.version)); /* These are the checks Q2 and Q1. */
   REQUIRE(SAME_DECISION, ok || is_put_back);
-  ok = (ok && (W.last >= applied.decided_txid || SIZE(votes) == 3));
   /* If a majority has finalized the segment, the next two requests go only to the others. */
   WHEN(SIZE(W.finished) < 2) W.finished = 0 END;
-  W.phase = (!W.source -> HEARTBEAT : (ok -> ACCEPT : 0));
-  timeline_at(W.lineage, W.first);
-  is_left_out = (bound.omits_stale_copies && W.seen_epoch && W.seen_epoch < owner)
+  W.phase = (!MAY_END -> 0 : (!W.source -> HEARTBEAT : (ok -> ACCEPT : 0)));
+  WHEN(W.seen_epoch && W.lineage.epoch)
+    PROPOSAL(W.lineage, W.epoch) = 32 * W.first + 8 * W.last + W.seen_epoch
+  END
 }
 
 inline note_decision() {
@@ -125,6 +138,7 @@ inline end_recovery() {
   W.committed = W.last;
   W.finished = 0;
   W.hears_all = false;
+  W.all_promised = false;
   timeline_at(applied, applied.decided_txid);
   own_owner = owner;
   timeline_at(W.lineage, applied.decided_txid);
@@ -209,7 +223,7 @@ inline writer_step() {
     WHEN(W.links && W.links != reached && left.cuts) left.cuts-- END;
     W.links = (left.calm_steps || action == TAKE_OVER -> 0 : reached)
   END;
-  WHEN(action == TAKE_OVER || action == NEW_EPOCH) drop_diverged(votes) END;
+  WHEN(READS_ANSWERS) drop_diverged(votes) END;
   if
   :: IS_QUORUM(votes, W.version) -> advance()
   :: else -> W.phase = 0
