@@ -32,7 +32,7 @@ byte dice;
   BOUND(takeovers); BOUND(writers); BOUND(txids); BOUND(put_back); BOUND(witness); \
   BOUND(writers_survive); BOUND(only_syncers_return); BOUND(rules); BOUND(checked); \
   BOUND(prints); BUDGET(calm_steps); BUDGET(cuts); BUDGET(restarts); BUDGET(syncs); \
-  BUDGET(damages); BUDGET(snapshots); BOUND(put_back_after) }
+  BUDGET(damages); BUDGET(snapshots); BOUND(put_back_after); BOUND(omits_stale_copies) }
 
 #if defined(SEARCH) && NODES == 3
 /* The JournalNodes are interchangeable, so sorting them saves up to five states in six. */

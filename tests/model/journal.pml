@@ -158,6 +158,7 @@ end:
          sort_nodes();
          skip
        }
+       WHEN(is_left_out) break END;
        roll_dice()
      }
   od

@@ -65,7 +65,9 @@ inline find_ignored(one, other) {
     proposal = PROPOSAL(other, proposer);
     WHEN(proposal && proposal / 32 <= one.decided_txid)
       timeline_at(one, proposal / 32);
-      contradicts = (contradicts || USES(STALE_PROPOSAL) && proposal % 8 < owner ||
+      contradicts = (contradicts || USES(STALE_PROPOSAL) && proposal % 8 && proposal % 8 < owner ||
+        proposal % 8 && other.decided_epoch == proposer && other.ends_segment &&
+          other.decided_txid == proposal / 8 % 4 && other.decided_txid < one.decided_txid ||
         USES(LONGER_PROPOSAL) && one.ends_segment && proposal / 8 % 4 > one.decided_txid);
       common_end = MIN(proposal / 8 % 4, one.decided_txid);
       timeline_at(one, common_end);

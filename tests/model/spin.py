@@ -93,6 +93,9 @@ class Bounds:
     """Whether the writers keep running during the put-back."""
     only_syncers_return: bool = False
     """Whether only syncers can reach the JournalNodes that were left out of the put-back."""
+    omits_stale_copies: bool = False
+    """Whether a path ends when a recovery chooses an unfinished copy that is older than the
+    timeline of its segment. Only JournalNodes notice that."""
     rules: Rule = Rule.ALL
     checked: Property = Property.ALL
 

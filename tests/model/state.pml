@@ -9,7 +9,7 @@
 
 /* The class Bounds in spin.py explains these fields. `left` counts down what a path may use. */
 typedef Bounds {
-  byte takeovers, writers, txids, checked, prints;
+  byte takeovers, writers, txids, checked, prints, omits_stale_copies;
   short rules;
   byte put_back, put_back_after, witness, writers_survive, only_syncers_return
 }
@@ -117,6 +117,7 @@ Writer writer[2];
 Lineage applied; /* A NameNode that is a witness has applied every acknowledged transaction. */
 byte takeovers, copied;
 bool is_put_back;
+bool is_left_out; /* The path ends here, because the bounds omit the recovery of a stale copy. */
 hidden Node blank;
 
 /* Each step begins with the choice of these values, and clears them at its end. */

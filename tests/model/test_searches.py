@@ -9,7 +9,7 @@ import pytest
 from tests.model.replay import Cluster, replay
 from tests.model.spin import UNLIMITED, Bounds, Property, Rule, Spin, Witness, describe
 
-# These bounds leave out two cases that the design does not cover. LIMITS has a search for each.
+# These bounds leave out three cases that the design does not cover. LIMITS has a search for each.
 PUT_BACK = Bounds(
     takeovers=3,
     writers=1,
@@ -22,7 +22,7 @@ PUT_BACK = Bounds(
 )
 ONE_PUT_BACK = replace(PUT_BACK, put_back=1)
 JOURNALNODE_WITNESS = replace(ONE_PUT_BACK, witness=Witness.JOURNALNODE)
-NAMENODE_WITNESS = replace(PUT_BACK, witness=Witness.NAMENODE)
+NAMENODE_WITNESS = replace(PUT_BACK, witness=Witness.NAMENODE, omits_stale_copies=True)
 TWO_CUTS = replace(ONE_PUT_BACK, cuts=2)
 FOUR_TAKEOVERS = replace(PUT_BACK, takeovers=4, cuts=0)
 FIVE_TAKEOVERS = replace(PUT_BACK, takeovers=5, put_back_after=3, txids=1, cuts=0)
@@ -63,6 +63,7 @@ NEEDED_IN = {
     Rule.STALE_COPY_ASIDE: TWO_CUTS,
 }
 LIMITS = {
+    "stale-copy-and-namenode": replace(NAMENODE_WITNESS, omits_stale_copies=False),
     "voter-without-lineage": replace(PUT_BACK, calm_steps=0, checked=Property.NO_MIXING),
     "deposed-writer-survives": replace(
         ONE_PUT_BACK, takeovers=2, writers=2, writers_survive=True, checked=Property.NO_LOSS

@@ -124,9 +124,11 @@ inline choose_copy() {
   /* If a majority has finalized the segment, the next two requests go only to the others. */
   WHEN(SIZE(W.finished) < 2) W.finished = 0 END;
   W.phase = (!MAY_END -> 0 : (!W.source -> HEARTBEAT : (ok -> ACCEPT : 0)));
-  WHEN(W.seen_epoch && W.lineage.epoch)
+  WHEN(W.source && W.lineage.epoch)
     PROPOSAL(W.lineage, W.epoch) = 32 * W.first + 8 * W.last + W.seen_epoch
-  END
+  END;
+  timeline_at(W.lineage, W.first);
+  is_left_out = (bound.omits_stale_copies && W.seen_epoch && W.seen_epoch < owner)
 }
 
 inline note_decision() {
@@ -146,6 +148,13 @@ inline end_recovery() {
     (owner != own_owner || !SAME_TIMELINE(applied, W.lineage, owner)) &&
     (W.last > applied.decided_txid || USES(EQUALLY_LONG_JOURNAL) && W.last == applied.decided_txid ||
      owner >= applied.complete_from && !SAME_TIMELINE(applied, W.lineage, owner)));
+  WHEN(owner && owner == own_owner)
+    for (ep : applied.epoch + 1 .. W.epoch) {
+      proposal = PROPOSAL(W.lineage, ep);
+      contradicts = (contradicts ||
+        proposal / 32 < FIRST(applied, owner) && FIRST(applied, owner) <= proposal / 8 % 4)
+    }
+  END;
   REQUIRE(NO_FALSE_ALARM, is_put_back || !contradicts);
   W.phase = (W.last < applied.decided_txid || contradicts -> 0 : START)
 }

@@ -176,9 +176,8 @@ class Takeover:
             self._advance(Event.NO_SEGMENT)
             return
         self._end_at(self.decision.segment.last_txid)
-        if (seen_epoch := self.decision.seen_epoch) is not None:
-            proposal = Proposal(self.epoch, self.first_txid, self.last_txid, seen_epoch)
-            self.lineage = self.lineage.with_proposals([proposal])
+        own = Proposal(self.epoch, self.first_txid, self.last_txid, self.decision.seen_epoch or 0)
+        self.lineage = self.lineage.with_proposals([own])
         is_final = self._voters.is_quorum(self.finished)
         self._advance(Event.ALREADY_FINAL if is_final else Event.SUCCEEDED)
 

@@ -13,6 +13,7 @@ import zlib
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property, lru_cache
+from itertools import takewhile
 from typing import NamedTuple, TypeVar
 
 from hdfsd.base.errors import CorruptData
@@ -47,13 +48,17 @@ class Decided(NamedTuple):
 
 
 class Proposal(NamedTuple):
-    """The unfinished copy of a segment that the recovery of `epoch` has chosen."""
+    """The copy of a segment that the recovery of `epoch` has chosen."""
 
     epoch: int
     first_txid: int
     last_txid: int
     seen_epoch: int
-    """The epoch in which the copy was written or accepted, or 0 if that is unknown."""
+    """The epoch in which the copy was written or accepted, or 0 if it is finalized."""
+
+    def spans_start_of(self, timeline: Timeline | None) -> bool:
+        """Returns whether the copy contradicts a timeline, which begins with a new segment."""
+        return timeline is not None and self.first_txid < timeline.first_txid <= self.last_txid
 
 
 NOTHING_DECIDED = Decided()
@@ -225,15 +230,17 @@ def _recovered_otherwise(one: Lineage, other: Lineage) -> str:
     """Returns a proposal of `other` that differs from a segment that was final before it. In the
     same history, every later recovery finds the final copy on its quorum (P3)."""
     decided = one.decided
-    for epoch, first, last, seen_epoch in reversed(other.proposals):
+    for proposal in reversed(other.proposals):
+        epoch, first, last, seen_epoch = proposal
         if epoch <= decided.epoch or not one.shares_era(other):
             break
         if first > decided.txid:
             continue
-        at_end = one.timeline_at(min(last, decided.txid))
-        spans_timelines = at_end is not None and at_end.first_txid > first
+        spans_timelines = proposal.spans_start_of(one.timeline_at(min(last, decided.txid)))
         is_longer = decided.ends_segment and last > decided.txid
-        if spans_timelines or is_longer or one.is_stale(first, seen_epoch):
+        # A shorter copy counts only once it is final, because a witness can still replace it.
+        is_shorter = seen_epoch and last < decided.txid and other.decided == (epoch, last, True)
+        if spans_timelines or is_longer or is_shorter or one.is_stale(first, seen_epoch):
             return f"epoch {epoch} recovered another copy of the final segment {first}"
     return ""
 
@@ -260,8 +267,12 @@ def foreign_timeline(own: Lineage, journal: Lineage, *, is_continued: bool) -> T
     has later ones. A journal that is only shorter has not diverged; P19 covers that case.
     """
     ours, theirs = own.timeline_at(own.decided.txid), journal.timeline_at(own.decided.txid)
-    if ours is None or theirs is None or ours == theirs or not own.shares_era(journal):
+    if ours is None or theirs is None or not own.shares_era(journal):
         return None
+    if ours == theirs:
+        # A stale proposal proves nothing here: readers count equal bytes of different writers.
+        later = takewhile(lambda one: one.epoch > own.decided.epoch, reversed(journal.proposals))
+        return theirs if any(one.spans_start_of(ours) for one in later) else None
     if is_continued or journal.decided.txid >= own.decided.txid:
         return theirs
     written = journal.timeline_at(journal.decided.txid)

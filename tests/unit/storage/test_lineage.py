@@ -91,6 +91,14 @@ def test_a_later_recovery_must_choose_the_final_copy(
     assert clipped.merged(final) == final
 
 
+def test_a_shorter_copy_contradicts_once_it_is_final() -> None:
+    short = of(A, Timeline(2, 22)).with_proposals([Proposal(2, 1, 6, 1)])
+    final = short.with_decided(6, ends_segment=True)
+    assert not lineage.contradiction(of(A, txid=7), short)
+    assert not lineage.contradiction(of(A, txid=6), final)
+    assert "another copy" in lineage.contradiction(of(A, txid=7), final)
+
+
 def test_proposals_last_as_long_as_their_era() -> None:
     own = of(A, B).with_proposals([Proposal(2, 1, 6, 1)])
     assert own.merged(of(A, B, C)).proposals == of(A, B, C).merged(own).proposals == own.proposals
@@ -142,6 +150,9 @@ def test_damage_is_noticed(body: bytes) -> None:
     [
         (of(A, B, txid=6), of(A, OTHER_B, txid=9), None, None),
         (of(A, B, txid=7), of(A, OTHER_B, txid=7), OTHER_B, OTHER_B),
+        (of(A, B, txid=8), of(A, B, C).with_proposals([Proposal(3, 1, 8, 1)]), B, B),
+        (of(A, B, txid=8), of(A, B, C).with_proposals([Proposal(3, 7, 8, 1)]), None, None),
+        (of(A, B, C, txid=8), of(A, B, C).with_proposals([Proposal(3, 1, 8, 1)]), None, None),
         (of(A, B, txid=8), of(A, C, txid=8), A, A),
         (of(A, txid=80), of(A, B, txid=6), None, B),
         (of(A, txid=80), of(A, B, txid=8), B, B),
