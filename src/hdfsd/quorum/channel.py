@@ -253,6 +253,12 @@ class JournalChannel:
     # The requests of a writer are sent in order.
 
     def begin_epoch(self, epoch: Epoch) -> None:
+        """Gives up the requests of the former epoch. A queued one would be sent in the new epoch,
+        which may propose another copy (Q2), and an unanswered one would hold that epoch up (Q7)."""
+        if epoch != self.epoch:
+            unsent, self._waiting, self._in_flight = self._waiting, deque(), deque()
+            for request in unsent:
+                request.set_exception(JournalOutOfSync(f"epoch {self.epoch} has ended"))
         self.epoch = epoch
         self._info.epoch = epoch
         self._serial = 0

@@ -428,3 +428,27 @@ async def test_a_new_era_begins_above_the_highest_promise(quorum: Quorum) -> Non
     quorum.hosted("2").acceptor.state.promised = Epoch((5 << 32) + 7)
     await takeover.begin_era(quorum.journal().channels, is_rewritten=False)
     assert [quorum.hosted(one).acceptor.state.promised for one in "12"] == [(6 << 32) + 1] * 2
+
+
+@simulated
+async def test_a_further_attempt_does_not_wait_behind_a_download(quorum: Quorum) -> None:
+    await write_unevenly(quorum)
+    fabric = quorum.world.fabric
+    fabric.cut(fabric.resolve("jn1"), fabric.resolve("jn3"))
+    quorum.disturb("3", "prepare_recovery", 0.2)
+    quorum.disturb("1", "finalize_log_segment", lambda: quorum.power_off("1"))
+    assert await asyncio.wait_for(quorum.journal().recover(), BEFORE_ANY_TIME_OUT_S) == 9
+    assert quorum.finalized("2") == quorum.finalized("3") == frames(1, 9)
+
+
+@simulated
+async def test_a_queued_proposal_is_not_sent_in_the_next_epoch(quorum: Quorum) -> None:
+    """That epoch would propose two copies (Q2)."""
+    await write_unevenly(quorum)
+    quorum.disturb("3", "get_journal_state")
+    quorum.disturb("3", "prepare_recovery", 3)
+    quorum.disturb("1", "accept_recovery", lambda: quorum.power_off("1"))
+    quorum.world.loop.call_later(0.8, quorum.faults.clear)
+    assert await quorum.journal().recover() == 7
+    accepts = [one for _, method, one in quorum.calls if method == "accept_recovery"]
+    assert {(one.reqInfo.epoch, one.stateToAccept.endTxId) for one in accepts} == {(2, 9), (3, 7)}

@@ -131,3 +131,22 @@ def test_a_source_is_replaced_if_it_is_silent(served: str, alive: str, usable: s
     machine = get_epoch(Takeover(), "ab")
     machine.on_copies(copies("ab", 5), "")
     assert machine.usable_in_new_epoch(Progress(set(served), {}, set(alive))) == set(usable)
+
+
+@pytest.mark.parametrize("last", [5, 6])
+def test_a_timeline_begins_once_a_quorum_has_accepted_the_copy(last: int) -> None:
+    machine = get_epoch(Takeover(), "ab")
+    machine.on_copies(copies("ab", last), "")
+    assert machine.lineage.timelines == (Timeline(1, 7, 0),)
+    machine.on_accepted()
+    assert machine.lineage.timelines == (Timeline(1, 7, last + 1),)
+
+
+@pytest.mark.parametrize(("failed", "named"), [("a", "abc"), ("ab", "ab")])
+def test_silent_journals_are_blamed_only_if_they_could_have_helped(failed: str, named: str) -> None:
+    votes = copies("")
+    for journal in failed:
+        votes.fail(journal, "damaged")
+    with pytest.raises(QuorumLost) as lost:
+        get_epoch(Takeover(), "ab").on_copies(votes, "silent")
+    assert "".join(lost.value.reasons) == named
