@@ -7,8 +7,7 @@ CLUSTER_FILES := $(filter tests/formats/% tests/interop/% tests/system/% bench/t
 CLUSTER_JOBS := $(patsubst %/,gate/%,$(sort $(dir $(CLUSTER_FILES))))
 IN_GATE := not (apps or chaos or soak or planted)
 in_folder = $(foreach file,$(TEST_FILES),$(if $(filter $(1)/,$(dir $(file))),$(file)))
-# pytest exits with 5 if all tests of a folder belong to the release check.
-gate_tests = @$(PYTEST) -q -m "$(IN_GATE) and not sim" $(filter-out $(QUICK_FILES),$(1)) || [ $$? = 5 ]
+gate_tests = @$(PYTEST) -q -m "$(IN_GATE) and not sim" $(filter-out $(QUICK_FILES),$(1))
 
 .PHONY: gate-tests gate-computations gate/clusters gate/unit gate/other $(CLUSTER_JOBS)
 
@@ -26,5 +25,6 @@ gate/unit:
 gate/other:
 	$(call gate_tests,$(filter-out tests/unit/% tests/apps/% $(CLUSTER_FILES),$(TEST_FILES)))
 
+# pytest exits with 5 if all tests of a folder belong to the release check.
 $(CLUSTER_JOBS): gate/%:
-	$(call gate_tests,$(call in_folder,$*))
+	$(call gate_tests,$(call in_folder,$*)) || [ $$? = 5 ]

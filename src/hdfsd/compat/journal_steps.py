@@ -9,21 +9,13 @@ from hdfsd.base.errors import JournalOutOfSync, QuorumLost
 from hdfsd.base.ids import Epoch, NodeId, TxId
 from hdfsd.quorum.channel import JournalChannel
 from hdfsd.quorum.channels import JournalChannels
-from hdfsd.quorum.failures import Refusal, refusers
+from hdfsd.quorum.failures import Refusal, UnusableSource, refusers
 from hdfsd.quorum.member_record import MemberRecord
 from hdfsd.quorum.takeover import TakeoverDriver
 from hdfsd.quorum.takeover_machine import STALL_MS, Step, Takeover
 from hdfsd.transfer.probes import answers
 
 OUTDATED_RETRIES, SILENT_MS = 4, 600
-
-
-class UnusableSource(QuorumLost):
-    """A recovery has failed because the journals could not fetch the chosen copy."""
-
-    def __init__(self, lost: QuorumLost, source: NodeId) -> None:
-        super().__init__(lost.what, lost.reasons)
-        self.source = source
 
 
 async def new_epoch(
@@ -35,7 +27,16 @@ async def new_epoch(
     machine = Takeover(successor_of)
     machine.stall_ms = patience_ms
     driver = TakeoverDriver(machine, channels, MemberRecord(channels), timeout_ms)
-    await driver.run(until=Step.STORE_MEMBERS)
+    end_ms = channels.clock.now_ms() + timeout_ms
+    while machine.step is not Step.STORE_MEMBERS:
+        try:
+            await driver.take_step()
+        except QuorumLost as lost:
+            if machine.step is not Step.ASK and not refusers(
+                lost.reasons, Refusal.OUTDATED_MEMBERS
+            ):
+                raise
+            machine.on_failure(lost, has_time=channels.clock.now_ms() < end_ms)
     return machine.epoch, machine.first_txid or None
 
 
@@ -48,6 +49,7 @@ async def recover_segment(
     machine = Takeover()
     machine.step, machine.first_txid, machine.stall_ms = Step.STORE_MEMBERS, first_txid, patience_ms
     machine.lineage, machine.former_writer = channels.lineage, channels.former_writer
+    machine.epoch = max(channel.epoch for channel in channels.by_journal.values())
     machine.bad_sources.update(without)
     machine.on_members_stored(channels.voters)
     driver = TakeoverDriver(machine, channels, MemberRecord(channels))

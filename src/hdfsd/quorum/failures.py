@@ -10,6 +10,7 @@ from enum import Enum, auto
 from typing import Self, TypeVar
 
 from hdfsd.base.errors import QuorumLost, RemoteFault
+from hdfsd.base.ids import NodeId
 from hdfsd.storage.journal_members import OUTDATED
 
 K = TypeVar("K")
@@ -20,6 +21,14 @@ ALREADY_PROMISED = "<= last promise"
 
 class Stalled(QuorumLost):
     """A step gave up on silent journals, because the others may form a quorum in a new epoch."""
+
+
+class UnusableSource(QuorumLost):
+    """A recovery has failed because the journals could not fetch the chosen copy."""
+
+    def __init__(self, lost: QuorumLost, source: NodeId) -> None:
+        super().__init__(lost.what, lost.reasons)
+        self.source = source
 
 
 class ShortRecovery(QuorumLost):

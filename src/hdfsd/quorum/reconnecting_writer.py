@@ -29,6 +29,7 @@ from hdfsd.quorum.stalls import RETRY_S
 from hdfsd.quorum.takeover_machine import STALL_MS
 from hdfsd.quorum.writer import QuorumWriter
 from hdfsd.quorum.writer_state import WrittenLog
+from hdfsd.storage.lineage import UNKNOWN, Lineage
 
 log = logging.getLogger(__name__)
 
@@ -280,7 +281,7 @@ class ReconnectingWriter:
             writer.reached_txid = self._first_pending_txid - 1
             try:
                 last = await writer.recover(successor_of=epoch, timeout_ms=left_ms)
-                if objection := self._written().objection_to(last, writer.own_lineage):
+                if objection := self._written().objection_to(last, _lineage_of(writer)):
                     log.error("%s", objection)
                     await writer.close()
                     break
@@ -313,7 +314,7 @@ class ReconnectingWriter:
 
     def _written(self) -> WrittenLog:
         durable, sent = self._first_pending_txid - 1, self._next_txid - 1
-        return WrittenLog(self._first_own_txid, durable, sent, self._writer.own_lineage)
+        return WrittenLog(self._first_own_txid, durable, sent, _lineage_of(self._writer))
 
     def _complete_durable(self, last_txid: TxId) -> None:
         """Completes the batches that the recovery found, and trims one that was partly written."""
@@ -324,6 +325,10 @@ class ReconnectingWriter:
             torn.data = torn.data[offset_of(torn.data, torn.first_txid, first) :]
             torn.count -= first - torn.first_txid
             torn.first_txid = first
+
+
+def _lineage_of(writer: object) -> Lineage:
+    return writer.channels.lineage if isinstance(writer, QuorumWriter) else UNKNOWN
 
 
 def _finish(batch: _Batch, error: BaseException | None) -> None:

@@ -49,10 +49,10 @@ class TakeoverDriver:
         self._silent_witnesses: set[NodeId] = set()
         """The journals for which this attempt has waited in vain. No further step awaits them."""
 
-    async def run(self, until: Step = Step.DONE) -> None:
+    async def run(self) -> None:
         """Runs the takeover. Raises QuorumLost."""
         machine = self._machine
-        while machine.step is not until:
+        while machine.step is not Step.DONE:
             try:
                 await self.take_step()
             except QuorumLost as error:

@@ -19,7 +19,7 @@ from hdfsd.base.errors import QuorumLost
 from hdfsd.base.ids import Epoch, NodeId, TxId
 from hdfsd.ports.journal_content import refusal_after_move
 from hdfsd.quorum import recovery
-from hdfsd.quorum.failures import Refusal, ShortRecovery, Stalled, refusers
+from hdfsd.quorum.failures import Refusal, ShortRecovery, Stalled, UnusableSource, refusers
 from hdfsd.quorum.former_writer import FormerWriter, former_writer
 from hdfsd.quorum.restore_point import RESTORED_EPOCH
 from hdfsd.quorum.tally import Progress, Tally, VoteResult
@@ -86,7 +86,9 @@ TRANSITIONS: Mapping[tuple[Step, Event], Step] = {
     (Step.FIND_END, Event.STALLED): Step.ASK,
     (Step.CONFIRM, Event.SUCCEEDED): Step.DONE,
 }
-"""The next step for each step and its result. Every step can also end with FAILED."""
+"""The next step for each step and its result. Every step can also end with FAILED, which is
+final. STORE_MEMBERS and CONFIRM never stall, because a returned journal can join them in the same
+epoch."""
 
 
 class Takeover:
@@ -116,7 +118,7 @@ class Takeover:
         self._reached_txid = reached_txid
         self._is_reconnection = successor_of is not None
         self._was_short = False
-        self._voters = Voters(())
+        self._voters = Voters([()])
         self._promisers: Set[NodeId] = frozenset()
         self._preparers: Set[NodeId] = frozenset()
 
@@ -136,7 +138,7 @@ class Takeover:
 
     def on_promises(self, votes: Tally[Any], token: int | None, now_ms: int) -> None:
         """`token` names the new timeline. A writer that copies the edits of others has none."""
-        # The lineage of a witness may have excluded answers that counted before.
+        # A late answer may have shown that an earlier voter has diverged, so count again.
         answers = votes.require(f"newEpoch({self.epoch})")
         self.own_epoch, self._promisers = self.epoch, answers.keys()
         if token is not None:
@@ -202,7 +204,8 @@ class Takeover:
             return
         can_help = isinstance(error, Stalled)
         if self.decision.source and refusers(error.reasons, Refusal.FETCH_FAILED):
-            self.bad_sources.add(self.decision.source)
+            error = UnusableSource(error, self.decision.source)
+            self.bad_sources.add(error.source)
             can_help = self._voters.is_quorum(self._voters.all - self.bad_sources)
         elif self.own_epoch is None and refusers(error.reasons, Refusal.OUTDATED_MEMBERS):
             can_help = True  # The former writer has changed the members since they were asked (M2).
@@ -219,8 +222,8 @@ class Takeover:
     # What a step waits for
 
     def needs_witnesses(self, votes: Tally[Any], restarted: Set[NodeId]) -> bool:
-        """Returns whether the quorum may have forgotten edits that other journals have (Q10).
-        `restarted` are the journals that have had no writer since their start."""
+        """Returns whether the quorum may have forgotten edits that the other journals, its
+        witnesses, still have (Q10). The `restarted` ones have had no writer since their start."""
         if self.step is Step.PROPOSE and self._reached_txid and not _newest_segment(votes):
             return True
         if self.step is Step.PREPARE:

@@ -30,7 +30,7 @@ from hdfsd.quorum.tally import Progress
 from hdfsd.quorum.writer_state import PendingBatch, WriterState
 from hdfsd.rpc.client import Waiter
 from hdfsd.storage.journal_members import Membership, attach
-from hdfsd.storage.lineage import UNKNOWN, Lineage
+from hdfsd.storage.lineage import UNKNOWN
 from hdfsd.wire.messages import qjournal
 from hdfsd.wire.storage_info import namespace_message
 
@@ -83,10 +83,6 @@ class QuorumWriter:
     @property
     def epoch(self) -> Epoch:
         return self._state.epoch
-
-    @property
-    def own_lineage(self) -> Lineage:
-        return self._channels.lineage
 
     @property
     def has_stalled(self) -> bool:

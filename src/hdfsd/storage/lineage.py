@@ -66,7 +66,7 @@ NOTHING_DECIDED = Decided()
 
 @dataclass(frozen=True)
 class Lineage:
-    """The knowledge that one copy has of its past. A lineage without timelines is false."""
+    """The knowledge that one copy has of its past. `bool` tells whether it has any timeline."""
 
     timelines: tuple[Timeline, ...] = ()
     complete_from: int = 0
@@ -167,7 +167,7 @@ def parse_lineage(data: bytes, where: str) -> Lineage:
     if checksum != b"%08x" % zlib.crc32(body):
         raise CorruptData(where, 0, "the lineage has a wrong checksum")
     try:
-        rows, complete_from, (epoch, txid, is_end), has_diverged, chosen = json.loads(body)
+        rows, complete_from, (epoch, txid, is_end), has_diverged, chosen, *_ = json.loads(body)
         timelines = tuple(Timeline(*map(int, row)) for row in rows)
         proposals = tuple(Proposal(*map(int, row)) for row in chosen)
         fact = Decided(int(epoch), int(txid), bool(is_end))
@@ -270,7 +270,8 @@ def foreign_timeline(own: Lineage, journal: Lineage, *, is_continued: bool) -> T
     if ours is None or theirs is None or not own.shares_era(journal):
         return None
     if ours == theirs:
-        # A stale proposal proves nothing here: readers count equal bytes of different writers.
+        # `is_stale` is not asked here. A standby may have read these edits from copies of an
+        # earlier writer with the same bytes, and a recovery may then rightly choose such a copy.
         later = takewhile(lambda one: one.epoch > own.decided.epoch, reversed(journal.proposals))
         return theirs if any(one.spans_start_of(ours) for one in later) else None
     if is_continued or journal.decided.txid >= own.decided.txid:

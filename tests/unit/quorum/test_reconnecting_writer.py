@@ -16,7 +16,6 @@ from hdfsd.base.ids import Epoch, TxId
 from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
 from hdfsd.quorum.writer import QuorumWriter
 from hdfsd.rpc.client import Waiter
-from hdfsd.storage.lineage import UNKNOWN
 from tests.support.real.journal_rig import SETTINGS, Rig, frames, play, read_all
 from tests.support.waiting import until
 
@@ -162,7 +161,7 @@ class Torn:
             asyncio.get_running_loop().call_soon(waiter.set_result, None)
 
     committed_txid = TxId(2)
-    has_stalled, own_lineage = False, UNKNOWN
+    has_stalled = False
 
     async def close(self) -> None:
         pass
