@@ -61,6 +61,8 @@ class QuorumWriter:
         """A transaction that the owner knows to be durable. A recovery ends before it only if every
         journal has answered (Q10)."""
         self._stall_watch: asyncio.Task[None] | None = None
+        self._has_returned = False
+        """Whether a journal waits for the next segment. Batches are then watched a tick sooner."""
         self._finalized: tuple[tuple[TxId, TxId], Replies] | None = None
         self._switched: asyncio.Future[None] | None = None
         self._state: WriterState[Waiter] = WriterState()
@@ -156,6 +158,7 @@ class QuorumWriter:
         await self._switch_if_ready()
         self.members.remind()
         self._state.start(first_txid)
+        self._has_returned = False
         self._channels.lineage = self._channels.lineage.begun_at(first_txid)
         timeout_ms = self._channels.settings.start_segment_ms
         replies = Repeatable(
@@ -321,6 +324,7 @@ class QuorumWriter:
             await asyncio.gather(*watches, return_exceptions=True)
         for watch in done:
             watch.result()
+            self._has_returned = True
             log.info("%s is back and can take part in a new segment", watches[watch])
             self._rejoin_backoff.record_roll(watches[watch], self._channels.clock.now_ms())
         return bool(done)
@@ -436,11 +440,11 @@ class QuorumWriter:
         oldest = self._state.oldest
         if oldest is not self._deadline_batch:
             self._end_stall_watch()
-        elif oldest is not None and self._stall_watch is None:
-            self._stall_watch = asyncio.ensure_future(self._watch_batch(oldest))
         if oldest is None:
             self._deadline = self._deadline_batch = None
             return
+        if self._stall_watch is None and (oldest is self._deadline_batch or self._has_returned):
+            self._stall_watch = asyncio.ensure_future(self._watch_batch(oldest))
         now_ms, timeout_ms = self._channels.clock.now_ms(), self._channels.settings.write_ms
         if self._deadline is None or self._deadline_batch is not oldest:
             self._deadline = Deadline(now_ms, timeout_ms)
