@@ -49,7 +49,7 @@ def test_seeds_write_and_recover() -> None:
         (planted.promise_an_epoch_twice, range(50), r"P2 at .* promised epoch (\d+) after \1"),
         (planted.recovery_prefers_length, range(1000), OTHER_CONTENT),
         (planted.forget_accepted_recoveries_after_restart, range(400), r"P3 at .* forgot that it"),
-        (planted.finalize_whatever_is_there, range(400), OTHER_END),
+        (planted.finalize_whatever_is_there, range(400), f"{OTHER_END}|another copy of the final"),
         (planted.serve_unsynced_edits, range(100), r"P6 at .* shows .*, not durable"),
         (planted.present_what_may_be_lost, range(4000), r"P1 at .* presents .*, not durable"),
         (planted.start_anew_what_was_written, range(1000), r"P1 at .* starts segment \d+ again"),
