@@ -255,6 +255,10 @@ class QuorumReader:
         raise QuorumLost(what, reasons)
 
     async def _from_unfinished(self, source: Source, since_txid: TxId, max_txns: int) -> EditsChunk:
+        timeline = self.lineage.timeline_at(source.segment.last_txid)
+        if timeline is not None and timeline.first_txid > source.segment.first_txid:
+            # A recovery has ended this segment earlier, so these copies have discarded edits (Q9).
+            return EditsChunk(since_txid, 0, b"", NAMENODE_LAYOUT_VERSION)
         copies = self._copies = ComparedStreams(self._channels.copies_needed, READ_AHEAD_BYTES)
         for journal in source.journals:
             try:

@@ -217,3 +217,21 @@ async def test_a_refused_writer_does_not_use_up_the_lineage(quorum: Quorum) -> N
     with pytest.raises(QuorumLost), takes(20, 0.2):
         await write(journal, 4)
     assert 20 < lineage_of(quorum, "1").epoch < 30
+
+
+@simulated
+async def test_an_open_segment_is_not_read_into_a_later_timeline(quorum: Quorum) -> None:
+    journal = await quorum.writer(3)
+    await pause()
+    earlier = copy_disks(quorum, "123")
+    await write(journal, 9)
+    await pause()
+    discarded = copy_disks(quorum, "23")
+    await journal.close()
+    put_back(quorum, earlier)
+    await quorum.start("123")
+    await (await quorum.writer(12)).close()
+    await pause()
+    put_back(quorum, discarded)
+    await quorum.start("123")
+    assert (await quorum.journal().edits(TxId(4))).count == 0
