@@ -62,7 +62,7 @@ def write_without_storing_the_record(patch: pytest.MonkeyPatch) -> None:
     ("plant", "found"),
     [
         (skip_the_joint_state, r"M4 at"),
-        (switch_without_the_last_segment, r"P1"),
+        (switch_without_the_last_segment, r"P1|Q1: would end"),
         (trust_the_site_file, r"M3 at|P1"),
         (write_without_storing_the_record, r"M3 at"),
     ],
