@@ -39,7 +39,7 @@ def outvoted(pasts: Mapping[T, tuple[int | None, Lineage]]) -> list[T]:
 
 
 class Progress(NamedTuple):
-    """What is known about the journals while a request is late."""
+    """This record says which journals have served a late request, and which have failed."""
 
     served: Set[NodeId]
     failures: Mapping[NodeId, str]

@@ -68,7 +68,7 @@ def segment_to_recover(newest_segments: Iterable[TxId | None]) -> TxId | None:
 
 @dataclass(frozen=True, slots=True)
 class WrittenLog:
-    """What a writer that has lost its quorum knows about its own transactions."""
+    """A writer that has lost its quorum compares the recovered log with these facts."""
 
     first_txid: int
     durable_txid: int
