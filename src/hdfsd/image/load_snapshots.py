@@ -2,6 +2,11 @@
 
 Source: docs/reference/protocol.md#image-snapshots. Errors name file, section and record.
 `restore_snapshots` checks that the messages are consistent.
+
+An inode reference says where a moved inode was (name and last snapshot) or where it is now
+(snapshot of the destination). Its index is its position in INODE_REFERENCE: references of INODE_DIR
+come first, then those of SNAPSHOT_DIFF. Deleted inodes that a snapshot shows stay in INODE and are
+in no directory entry.
 """
 
 from __future__ import annotations

@@ -1,7 +1,20 @@
 """Core. Bit layouts and string ids in inode records of an image (SerialNumberManager).
 
-docs/reference/protocol.md#image-inodes has the layouts. The id of a string is (kind << (32 - mask
-bits)) | serial; permissions, ACL entries and names of extended attributes contain only the serial.
+The id of a string is (kind << (32 - mask bits)) | serial; permissions, ACL entries and names of
+extended attributes contain only the serial.
+
+The bits have these meanings:
+
+- A permission (fixed64) has the mode in 0-15, the group in 16-39, and the user in 40-63.
+- A string id with 3 mask bits has the serial, from 1, in 0-28, and the kind in 29-31: 0 global, 1
+  user, 2 group, 3 extended attribute.
+- An ACL entry (fixed32) has the permission in 0-2, the type (user, group, mask, other) in 3-4, the
+  scope (access, default) in 5, and the name in 6-29.
+- The name of an extended attribute (fixed32) has the third bit of the namespace in 5, the name in
+  6-29, and the low bits of the namespace in 30-31.
+
+With an access ACL, the group bits of the mode hold the mask, and the entries for owner, mask and
+others are not stored.
 """
 
 from __future__ import annotations

@@ -6,6 +6,11 @@ builds the snapshots from both.
 
 Raises CorruptData for records that Hadoop refuses too. `Repairs` decides about other
 contradictions.
+
+After renames under snapshots, Hadoop's records may contradict each other. hdfsd then shows what
+Hadoop finds by name: a snapshot has the state of the oldest diff whose id is not lower than its
+own, and a deleted entry hides a newer one. An inode may thus be at several paths of one snapshot. A
+new image of hdfsd must load without repairs.
 """
 
 from __future__ import annotations

@@ -3,6 +3,14 @@
 An image consists of a magic number, sections of length-delimited records, and a summary with the
 position of each section (docs/reference/protocol.md#image-file; Hadoop's FSImageFormatProtobuf).
 Reading checks every length against the data; errors name the file, the section and the offset.
+
+A file has `HDFSIMG1`, the sections, a delimited FileSummary, and the size of that summary as an
+i32.
+
+- Sections are loaded by name, not by place: NS_INFO and STRING_TABLE come first.
+- With compression, each section is a stream of its own, and an empty stream lies between the last
+  section and the summary: sections need not touch it.
+- Names that end in `_SUB` are parts of a section for parallel loading. A reader may ignore them.
 """
 
 from __future__ import annotations

@@ -8,6 +8,18 @@ again. Only the promised epoch is saved first, so that a higher one on disk reve
 
 Hadoop's JournalNode and earlier releases ignore the file. If they have promised a later epoch, the
 inventory is outdated. If they have only written later segments, its claims no longer matter.
+
+The file is one sector, which is overwritten in place: a CRC-32 in hex, a blank, and a JSON array
+with the fields of `Inventory`. A loss has these consequences:
+
+- The newest segment is listed with its length, or with the fact that it ends with padding. If it is
+  shortened or missing, it is damaged.
+- The epochs, the accepted recovery and `learning-until` are repeated here, so their files are
+  restored.
+- Without its membership or `VERSION`, which the inventory or the segments show, the journal takes
+  no part until it is replaced.
+- The loss of a finalized segment shows in its name, or in the gap before the next one. Another copy
+  is then used.
 """
 
 from __future__ import annotations

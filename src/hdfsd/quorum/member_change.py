@@ -6,6 +6,14 @@ A new JournalNode has 10 seconds for its first answer, or a twelfth of
 After it has stored `copying`, the NameNode formats the joining JournalNodes. The target set fetches
 the finalized segments, and the log is rolled until the open segment is short. If the last fetch
 takes too long, the next segment starts on the old set, and the copying continues.
+
+No edits are lost, because the target set has every segment when it takes over (M5). An
+unacknowledged rest of an older segment may be on a minority of the old set that is a majority of
+the new one; the finalized copies have replaced it by then.
+
+No JournalNode is formatted too late. A writer that was frozen may send its request to join much
+later. If the JournalNode has become a member since, it has promised a higher epoch. If it has also
+lost its disk, it runs in another process (M7).
 """
 
 from __future__ import annotations

@@ -1,4 +1,15 @@
-"""Driver. Stores a writer's membership records on the JournalNodes. Enforces M3 and M4."""
+"""Driver. Stores a writer's membership records on the JournalNodes. Enforces M3 and M4.
+
+A retired majority can't write. Before a writer leaves a set, `joint` is on a majority of it (M3,
+M4). Every later majority of that set contains a JournalNode with this record or a higher one, which
+refuses a writer that knows less (M1, M2). A writer that knows `joint` also needs a majority of the
+target set, and so meets every writer that uses only that set.
+
+A forgotten record does not come back. A writer may die when `joint` is on a minority, and its
+successor may not see that record. The successor stores `copying` in its higher epoch before it
+writes (M3), which outranks the forgotten record. So a takeover finishes a change only if nothing
+was written since the target set was complete.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,11 @@
 A journal has a fixed number of seats, and a quorum is a majority of them. The name service only
 fills the seats. A seat for which it has no address is vacant, and counts like a JournalNode that is
 down (docs/contributors/journal-membership.md).
+
+Any majority of distinct JournalNodes meets any other, so processes need not agree on who has which
+seat. A reader takes a new seating at once, and a writer between two segments. A JournalNode is
+recognised by an identity in its answers, which survives a restart and differs for a copied
+directory.
 """
 
 from __future__ import annotations

@@ -3,7 +3,25 @@
 Each writer adds a timeline to the lineage of its predecessors, and every copy keeps the lineage.
 Two lineages contradict each other only if directories were put back to an earlier state. Missing
 knowledge is never a contradiction, because Hadoop's daemons keep no lineage.
-docs/contributors/quorum-journal.md explains the rules.
+docs/contributors/quorum-journal.md explains their use.
+
+Two lineages contradict each other in these cases, none of which can arise in one history:
+
+1. A timeline begins at or before a txid that was final in an earlier epoch.
+2. One epoch has two tokens.
+3. A timeline with a first txid is missing in a later lineage, although a majority had stored it.
+4. A timeline has written a final transaction, but has no first txid in a later lineage.
+5. A later proposal for a final segment is longer, is finalized with an earlier end, or is stale:
+   older than the segment's timeline. A JournalNode sets stale copies aside before a new writer
+   epoch hides their age.
+
+If no majority has a lineage, the new one is complete only from its own epoch on, and rules 3 and 4
+ignore earlier epochs. Two weaker rules cover such gaps and the limit of 128 timelines. A diverged
+JournalNode refuses lineages that do not reach back to its own. A syncer takes no later segments
+from a peer whose finalized segments overlap its own.
+
+A NameNode's lineage agrees with the journal if that assigns its last transaction to the same
+timeline, and no later proposal spans that timeline's start.
 """
 
 from __future__ import annotations

@@ -1,7 +1,11 @@
 """Core. The list of finalized replicas that a volume keeps from a clean stop to the next start.
 
-The format is in docs/reference/protocol.md#datanode-volumes. The list is only a cache, so a list
-in any other format is ignored.
+The list is only a cache, so a list in any other format is ignored.
+
+The file consists of i64 numbers in the machine's byte order: the version (1), the time in ms, and
+the count and the keys (`id & 0x1F1F00`) of the directories that must be read. Each other directory
+follows with a count, ids, lengths and stamps. The last number is a CRC-32 of the storage id, the
+inode number and ctime of `finalized`, and all earlier bytes.
 """
 
 from __future__ import annotations

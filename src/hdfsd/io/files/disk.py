@@ -3,6 +3,10 @@
 Operations that wait for the disk run in a worker thread, in the order of the calls, so that the
 event loop is not blocked. For a daemon that does little but sync, fast syncs can run inline: on a
 good disk they take less time than waking a thread and then the loop.
+
+The extended attribute `user.hdfsd` repeats the first 32 bytes of a file that has no checksum for
+them. `user.hdfsd.ms` has the file's time of modification at that moment: milliseconds, in 8 bytes,
+big-endian.
 """
 
 from __future__ import annotations

@@ -3,6 +3,9 @@
 A start takes the newest image and the longest segments of all directories. A directory that was put
 back from before a rollback or a restore would therefore mix discarded edits into the namespace.
 Of two directories that went on separately, one would lose its edits.
+
+The file `hdfsd-starts` has a line with a CRC-32 in hex, and then the NameNode's last 1,000 starts,
+each with its first txid and a random id. A missing or damaged list is ignored.
 """
 
 from __future__ import annotations
