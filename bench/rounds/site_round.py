@@ -1,4 +1,8 @@
-"""Adapter. Warms up and measures the rows of the main table or the sweep within a given time."""
+"""Adapter. Warms up and measures the rows of the main table or the sweep within a given time.
+
+While the ratios of a row differ by more than a quarter, without their lowest and highest fifth, the
+row gets another round, up to three times the usual number.
+"""
 
 from __future__ import annotations
 

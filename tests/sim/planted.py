@@ -1,4 +1,13 @@
-"""Plausible bugs, one function each, that the simulator must find."""
+"""Plausible bugs, one function each, that the simulator must find.
+
+To plant a bug:
+
+1. Write a function here, or in a module `planted_*.py` beside this one, that patches the mistake
+   into the product.
+2. Add it to a test named `test_a_planted_bug_is_found`, which passes it to the fixture `find_bug`
+   with a range of seeds and the failure that you expect.
+3. Run that case with `HDFSD_REMEMBER_SEEDS=1`, and commit the new line of `finding_seeds.tsv`.
+"""
 
 from __future__ import annotations
 

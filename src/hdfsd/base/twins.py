@@ -2,6 +2,18 @@
 
 The gate compares both on varied input, and fails unless that takes every branch of a marked
 function. So a new rule there has to be added to the twin too, or make it decline.
+
+The gate also demands a mark for each handler, check, status or edit that has a condition and that
+the extension bypasses. The containers of `namespace.state` have marks only for their rules of space
+and storage policies.
+
+Checks of access and integrity outside the NameNode have the same marks, and lists of cases instead
+of seeds; those for Kerberos are in tests/system/security/test_native_privacy.py. Each test has its
+exemptions, with reasons. It also demands a mark for each bypassed function that has a condition and
+a `raise`.
+
+A new module in Rust outside `namenode` needs a mark that names it, or a place in `WITHOUT_CHECKS`
+of tests/sim/test_restated_rules.py.
 """
 
 from __future__ import annotations

@@ -1,6 +1,14 @@
 """Core. Segment files: the header, the scan for the last good op, and reading in spite of damage.
 
 Source: docs/reference/protocol.md#edit-segments; Hadoop's EditLogFileInputStream.
+
+Transaction ids rise by 1, and the first one is in the file name. The opcode 0xFF ends the segment;
+only 0xFF or only 0x00 may follow. A plain end of the file is also a clean end. Files grow by 1 MiB
+of 0xFF. Closing a segment cuts the padding off, but a segment that was finalized by a recovery
+keeps it.
+
+A segment starts with START_LOG_SEGMENT (24). It ends with END_LOG_SEGMENT (23), unless a recovery
+finalized it.
 """
 
 from __future__ import annotations

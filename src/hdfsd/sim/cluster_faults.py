@@ -18,6 +18,10 @@ of them occur:
 - operators: they request failovers, or force NameNodes to be active, standby or observers,
   sometimes all active at once;
 - wall clocks that jump.
+
+A fault is a name in `FAULTS` and a function in `injectors`, as in the other worlds. The function
+takes every random choice from the seed's dice, and passes its repair to `_repair_later`. Also add a
+new name to `LATER_FAULTS`, so that existing seeds keep their other faults.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Data. VERSION files, which are Java properties (docs/reference/protocol.md#version-files)."""
+"""Data. VERSION files, which are Java properties (docs/reference/protocol.md#version-files).
+
+A file has a comment with the date, and then one `key=value` per line. URLs carry the values as
+`layoutVersion:namespaceID:cTime:clusterID`.
+"""
 
 from __future__ import annotations
 
