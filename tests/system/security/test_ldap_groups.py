@@ -8,6 +8,7 @@ import socket
 import urllib.request
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -223,9 +224,12 @@ def test_a_known_directory_outlasts_an_outage_of_dns(
     assert groups_of(keys) == ALICES
 
 
-def test_a_search_beyond_the_time_limit_ends_with_its_reason_at_the_first_attempt() -> None:
+@contextmanager
+def overloaded_directory() -> Iterator[str]:
+    """Yields the URL of a server that accepts one login, and answers its search with
+    timeLimitExceeded (RFC 4511)."""
+
     def answer_once(listener: socket.socket) -> None:
-        """Accepts the login, and answers the search with timeLimitExceeded (RFC 4511)."""
         with listener, listener.accept()[0] as connection:
             for operation, result in ((0x61, 0), (0x65, 3)):
                 request = connection.recv(1 << 16)
@@ -239,9 +243,23 @@ def test_a_search_beyond_the_time_limit_ends_with_its_reason_at_the_first_attemp
         listener = socket.create_server((HOST, 0))
         url = f"ldap://{HOST}:{listener.getsockname()[1]}"
         thread.submit(answer_once, listener)
+        yield url
+
+
+def test_a_search_beyond_the_time_limit_ends_with_its_reason_at_the_first_attempt() -> None:
+    with overloaded_directory() as url:
         keys = {MAPPING: f"{CLASSES}LdapGroupsMapping", f"{MAPPING}.ldap.url": url}
-        with pytest.raises(SearchTooLong, match=f"{url}: .* time limit: index"):
+        with pytest.raises(SearchTooLong, match=f"^{url}: [^;]* time limit: index[^;]*$"):
             groups_of(keys)
+
+
+@pytest.mark.parametrize("separator", [",", " "])
+def test_a_search_beyond_one_servers_time_limit_goes_to_the_next(
+    ldap: Directory, separator: str
+) -> None:
+    with overloaded_directory() as url:
+        urls = f"{url}{separator}ldap://{HOST}:{ldap.port}"
+        assert groups_of(ldap.group_keys({".ldap.url": urls})) == ALICES
 
 
 def test_a_missing_password_file_stops_only_daemons_that_need_groups(ldap: Directory) -> None:

@@ -57,8 +57,11 @@ class LdapGroups:
     def _look_up(self, user: str) -> tuple[str, ...]:
         settings, servers = self._settings, self._settings.connection.servers
         reasons: dict[str, None] = {}
+        too_slow: set[int] = set()  # These servers have ended the search at their time limit.
         for _ in range(settings.attempts):
             server, account = self._server, self._account
+            while server % len(servers) in too_slow:
+                server += 1
             accounts = self._accounts.current()
             name, password = accounts[account % len(accounts)]
             try:
@@ -70,7 +73,9 @@ class LdapGroups:
                 reasons[str(error)] = None
                 self._note_failure(error, server, account)
                 if isinstance(error, SearchTooLong):
-                    raise
+                    too_slow.add(server % len(servers))
+                    if len(too_slow) == len(servers):
+                        break
                 if isinstance(error, AccountRefused):
                     self._accounts.refuse()
             else:
@@ -78,7 +83,7 @@ class LdapGroups:
                 if reasons:
                     log.warning("a lookup of groups had to be repeated: %s", "; ".join(reasons))
                 return groups
-        raise LdapFailed("; ".join(reasons))
+        raise (SearchTooLong if too_slow else LdapFailed)("; ".join(reasons))
 
     def _note_failure(self, error: LdapFailed, server: int, account: int) -> None:
         with self._lock:
