@@ -138,7 +138,7 @@ class _Answers(Renewed[_Question, _Answer]):
         return _Answer((), 0, socket.gaierror(socket.EAI_AGAIN, "too many look-ups are waiting"))
 
     def _begin(
-        self, question: _Question, *, anew: bool, patient: bool
+        self, question: _Question, *, anew: bool, patient: bool, grace_ms: int = 0
     ) -> tuple[list[concurrent.futures.Future[_Answer]], float | None]:
         """Starts a look-up if one is due. Returns the running one, and the seconds to wait for it.
         A `patient` caller waits to its end unless there are values."""
@@ -148,8 +148,9 @@ class _Answers(Renewed[_Question, _Answer]):
             return [], None
         if anew or last is None or (patient and not last.values):
             return [running], None
-        is_hopeless = running_ms >= GRACE_MS or self._trouble_of(question) is not None
-        return [] if is_hopeless else [running], (GRACE_MS - running_ms) / 1000
+        grace_ms = max(grace_ms, GRACE_MS)
+        is_hopeless = running_ms >= grace_ms or self._trouble_of(question) is not None
+        return [] if is_hopeless else [running], (grace_ms - running_ms) / 1000
 
     def _end(
         self, question: _Question, awaited: list[concurrent.futures.Future[_Answer]]
@@ -168,10 +169,10 @@ class _Answers(Renewed[_Question, _Answer]):
         concurrent.futures.wait(awaited, limit_s)
         return self._end(question, awaited)
 
-    async def answer_async(self, question: _Question, *, patient: bool) -> _Answer:
+    async def answer_async(self, question: _Question, *, patient: bool, grace_ms: int) -> _Answer:
         if refusal := self._overload(question):
             return refusal
-        awaited, limit_s = self._begin(question, anew=False, patient=patient)
+        awaited, limit_s = self._begin(question, anew=False, patient=patient, grace_ms=grace_ms)
         if awaited:
             with suppress(TimeoutError, NoThread):
                 async with asyncio.timeout(limit_s):
@@ -207,11 +208,15 @@ def addresses(
     return _located(answer, strict=strict).ips
 
 
-async def locate(host: str, *, strict: bool = False, patient: bool = True) -> Located:
-    """Works like `addresses` in an event loop."""
+async def locate(
+    host: str, *, strict: bool = False, patient: bool = True, grace_ms: int = 0
+) -> Located:
+    """Works like `addresses` in an event loop. `grace_ms` may lengthen the wait of GRACE_MS."""
     if is_ip(host):
         return Located([host], is_confirmed=True)
-    answer = await _answers.answer_async(_Question(ask_system, host), patient=patient)
+    answer = await _answers.answer_async(
+        _Question(ask_system, host), patient=patient, grace_ms=grace_ms
+    )
     return _located(answer, strict=strict)
 
 

@@ -26,6 +26,7 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import WILDCARDS
 from hdfsd.io import resolver
+from hdfsd.io.java_addresses import LOOK_UPS_AT_ONCE
 from hdfsd.io.java_properties import java_properties, system_user
 from hdfsd.io.site_variables import site_variables, unused_variables
 from hdfsd.io.small_files import read_small
@@ -264,12 +265,16 @@ def listed_addresses(key: str, host: str) -> set[str]:
 
 
 async def look_up_hosts(hosts: Collection[str]) -> dict[str, set[str]]:
-    """Returns the addresses of each host name that resolves."""
+    """Returns the addresses of each host name that resolves. Callers refuse peers at other
+    addresses, so this waits for a slow name service unless that counts as failing."""
     found: dict[str, set[str]] = {}
+    turns = asyncio.Semaphore(LOOK_UPS_AT_ONCE)  # The resolver refuses a flood of new names.
 
     async def look_up(host: str) -> None:
         with suppress(OSError):
-            found[host] = set((await resolver.locate(host, strict=True)).ips)
+            async with turns:
+                located = await resolver.locate(host, strict=True, grace_ms=resolver.SLOW_MS)
+            found[host] = set(located.ips)
 
     await asyncio.gather(*map(look_up, hosts))
     return found

@@ -14,7 +14,7 @@ import pytest
 from hdfsd.base.errors import ConnectFailed, HostUnknown
 from hdfsd.base.ids import Address
 from hdfsd.base.ip_literals import is_ip
-from hdfsd.io import renewals, resolver
+from hdfsd.io import renewals, resolver, site
 from hdfsd.io.network import TcpNetwork
 from hdfsd.transfer.hosts import HOSTS
 from tests.support.waiting import PATIENCE_S, wait_for
@@ -109,6 +109,38 @@ def test_a_withdrawn_name_grants_nothing(dns: NameService) -> None:
         resolver.addresses("one", strict=True)
     with pytest.raises(HostUnknown):
         asyncio.run(TcpNetwork().connect(Address("one", 1), asyncio.Protocol, deadline_ms=60_000))
+
+
+def test_a_long_list_of_hosts_is_resolved_whole(
+    dns: NameService, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(resolver, "NEW_NAMES_MAX", 40)
+    dns.hanging = {f"worker{number}" for number in range(50)}
+    dns.names.update({name: ["10.0.0.1"] for name in dns.hanging})
+
+    async def scenario() -> dict[str, set[str]]:
+        finding = asyncio.ensure_future(site.look_up_hosts(dns.hanging))
+        await asyncio.to_thread(wait_for, "the first look-up", lambda: bool(dns.asked))
+        dns.released.set()
+        return await finding
+
+    assert set(asyncio.run(scenario())) == dns.hanging
+
+
+def test_a_moved_host_is_recognised_through_a_slow_service(
+    dns: NameService, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    resolver.addresses("one")
+    monkeypatch.setattr(resolver, "GRACE_MS", 1)
+    monkeypatch.setattr(resolver, "SLOW_MS", 1000 * PATIENCE_S)
+    dns.change("one", ["10.0.0.2"])
+    dns.hanging = {"one"}
+
+    async def scenario() -> dict[str, set[str]]:
+        asyncio.get_running_loop().call_later(0.1, dns.released.set)
+        return await site.look_up_hosts(["one"])
+
+    assert asyncio.run(scenario()) == {"one": {"10.0.0.2"}}
 
 
 def test_hanging_look_ups_hold_up_nobody(dns: NameService, monkeypatch: pytest.MonkeyPatch) -> None:
