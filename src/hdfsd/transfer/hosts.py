@@ -15,7 +15,9 @@ from typing import Any
 
 from hdfsd.base.ip_literals import is_ip
 
-_NOT_HERE = (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT)
+_NOT_HERE = (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT, errno.EINVAL)
+"""The errors of `bind` for an address that this machine can't use. EINVAL is that of a link-local
+address without an interface, as /etc/hosts and DNS give it."""
 _SYSTEM_RESOLVERS = ("socket", "gevent._socketcommon")
 """The modules whose `getaddrinfo` gives the system's answers."""
 

@@ -16,6 +16,7 @@ from hdfsd.io.network import TcpNetwork
 from hdfsd.ports.http import HttpRequest, HttpResponse
 from hdfsd.transfer.hosts import connect_to, is_redirected, listening_sockets
 from hdfsd.transfer.stream import Stream
+from tests.support.real.ports import cluster_ports
 from tests.support.waiting import PATIENCE_S
 
 ELSEWHERE = "192.0.2.1"
@@ -26,6 +27,12 @@ def test_all_addresses_of_this_machine_get_the_same_port() -> None:
         sockets = listening_sockets([ELSEWHERE, "127.0.0.1", "127.0.0.2"], 0, 1)
         (first, port), second = (stack.enter_context(one).getsockname() for one in sockets)
     assert (first, second) == ("127.0.0.1", ("127.0.0.2", port))
+
+
+def test_a_link_local_address_without_an_interface_is_left_out() -> None:
+    (listening,) = listening_sockets(["127.0.0.1", "fe80::1"], cluster_ports(1)[0], 1)
+    with listening:
+        assert listening.getsockname()[0] == "127.0.0.1"
 
 
 def test_a_name_without_an_address_here_is_refused() -> None:
