@@ -58,7 +58,12 @@ def control(options: ShellOptions) -> int:
 def _environment(conf_dir: str | None) -> dict[str, str]:
     """Returns the daemon's environment, with the defaults of Hadoop's scripts."""
     found = dict(os.environ)
-    for name, value in script_variables(conf_dir).items():
+    try:
+        variables = script_variables(conf_dir)
+    except PermissionError as error:  # Hadoop's scripts go on without the file too.
+        print(f"hdfsd: {error.filename}: {error.strerror}", file=sys.stderr)
+        variables = {}
+    for name, value in variables.items():
         if name.startswith("HADOOP_"):
             found[name] = value
         elif value != found.get(name):
@@ -72,7 +77,8 @@ def _environment(conf_dir: str | None) -> dict[str, str]:
 
 
 def script_variables(conf_dir: str | None) -> dict[str, str]:
-    """Returns the variables of the directory's hadoop-env.sh, if it has one."""
+    """Returns the variables of the directory's hadoop-env.sh, if it has one. Raises ConfigError if
+    the script ends the shell, and OSError if it can't be run."""
     if conf_dir and Path(conf_dir, "hadoop-env.sh").is_file():
         return _variables_of(Path(conf_dir, "hadoop-env.sh").absolute())
     return {}

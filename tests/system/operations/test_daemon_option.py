@@ -6,6 +6,7 @@ import os
 import signal
 import socket
 import subprocess
+import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -117,3 +118,19 @@ def test_a_script_from_windows_names_the_same_pid_file(unit: Unit) -> None:
     unit.pid_file.write_text("none\n")
     found = unit.ask("status journalnode")
     assert (found.returncode, found.stderr) == (1, b"chatter\n")
+
+
+def test_an_unreadable_script_is_only_reported(unit: Unit) -> None:
+    script = unit.root / "hadoop-env.sh"
+    script.chmod(0)
+    as_user = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] * (os.geteuid() == 0)
+    words = ["--config", str(unit.root), "--daemon", "status", "journalnode"]
+    found = subprocess.run(
+        [*as_user, sys.executable, "-m", "hdfsd", *words],
+        env=os.environ | {"HADOOP_PID_DIR": str(unit.root)},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    script.chmod(0o644)
+    assert (found.returncode, found.stderr) == (3, f"hdfsd: {script}: Permission denied\n")

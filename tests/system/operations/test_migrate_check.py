@@ -97,6 +97,15 @@ def test_java_properties_in_hadoop_env_are_read(tmp_path: Path) -> None:
     assert "sets the Java properties zookeeper.client.secure." in report["different"][0]
 
 
+def test_a_failing_hadoop_env_prevents_no_other_check(tmp_path: Path) -> None:
+    conf = site(tmp_path)
+    code, expected = report_of(conf, "--no-rehearsal")
+    Path(conf, "hadoop-env.sh").write_text("exit 7\n")
+    found_code, found = report_of(conf, "--no-rehearsal")
+    assert "hadoop-env.sh ended the shell, with exit code 7" in found["notChecked"].pop(0)
+    assert (found_code, found) == (code, expected)
+
+
 def test_a_missing_list_of_hosts_is_refused(tmp_path: Path) -> None:
     code, out, _ = check(site(tmp_path, {"dfs.hosts": f"{tmp_path}/absent"}), "check")
     assert code == 2

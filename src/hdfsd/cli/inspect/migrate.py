@@ -105,13 +105,10 @@ def examine(
 ) -> Report:
     """Examines the cluster. The rehearsal takes at most `limit_bytes`, and 0 leaves it out. Raises
     HdfsdError or OSError if there is nothing to examine."""
-    options = {
-        name: text
-        for name, text in script_variables(conf.directory).items()
-        if name.endswith(JAVA_OPTIONS) and text != os.environ.get(name)
-    }
+    report = Report()
+    options = _options_in_script(conf, report)
     conf = conf.with_environment(options)
-    report = Report(refused=assessment.refused_settings(conf))
+    report.refused = assessment.refused_settings(conf)
     try:
         report.services = own_nameservices(conf, listed_nodes)
         own_image = None if image else _newest_image(conf, report)
@@ -144,6 +141,21 @@ def examine(
     if len(report.services) > 1:
         report.not_checked.append("the images of the other nameservices: run this for each")
     return report
+
+
+def _options_in_script(conf: Configuration, report: Report) -> dict[str, str]:
+    """Returns the variables with Java's options that hadoop-env.sh sets. The script may fail on a
+    machine without Java, which must not prevent the other checks."""
+    try:
+        variables = script_variables(conf.directory)
+    except (ConfigError, OSError) as error:
+        report.not_checked.append(f"the Java properties in hadoop-env.sh: {error}")
+        return {}
+    return {
+        name: text
+        for name, text in variables.items()
+        if name.endswith(JAVA_OPTIONS) and text != os.environ.get(name)
+    }
 
 
 def _compare_versions(conf: Configuration, report: Report, image: Survey) -> None:
