@@ -37,8 +37,9 @@ def protections_in(options: str) -> str:
 
 
 def daemon_options(environment: Mapping[str, str], daemon: str) -> str:
-    """Returns a daemon's options. Only two variables give it all their properties. Others often set
-    `user.home` or `java.io.tmpdir` for every Java program, which must not move its directories."""
+    """Returns all of HADOOP_OPTS and HDFS_<DAEMON>_OPTS, and from the other variables only the
+    properties about protection. Those variables often set `user.home` or `java.io.tmpdir` for every
+    Java program, which must not move the daemon's directories."""
     whole = ("HADOOP_OPTS", f"HDFS_{daemon.upper()}_OPTS")
     texts = ((name, environment.get(name, "")) for name in variables_of(daemon))
     parts = (text if name in whole else protections_in(text) for name, text in texts)

@@ -22,8 +22,8 @@ that fails, or whose answers a peer keeps refusing."""
 SILENT_MS = 5_000
 """The time after which an unanswered fetch counts as an outage of its service."""
 FORGET_MS = 300_000
-"""The time after which a failure counts no more. A process that has stopped asking a service does
-not learn of its return."""
+"""How long a failed fetch is reported as an outage. Without this limit, a process that no longer
+uses a service would report the outage for ever."""
 
 
 class Fetched(NamedTuple, Generic[V]):

@@ -52,8 +52,9 @@ def default_of(key: str) -> Any:
 
 
 def number_of(settings: Any, name: str) -> int:
-    """Returns a numeric field with the meaning that `keys.tsv` gives its value, which a program
-    may have set without a configuration. None stands for the key's default."""
+    """Returns a numeric field of a settings object, and converts zero and negative values as
+    `keys.tsv` declares. A program may have built the object directly, so that no configuration has
+    converted them. None stands for the key's default."""
     (key,) = (item.metadata["key"] for item in fields(settings) if item.name == name)
     number: int | None = getattr(settings, name)
     if number is not None and number > 0:

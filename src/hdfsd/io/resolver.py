@@ -28,7 +28,7 @@ from hdfsd.transfer.hosts import ask_system, endpoints_in, is_redirected
 FRESH_MS = 1_000
 """The time for which an answer is used without a new look-up."""
 GRACE_MS = 50
-"""How long after the start of a look-up a caller prefers it to the last good answer."""
+"""The age of a running look-up at which a caller stops waiting and takes the last good answer."""
 SLOW_MS = 2_000
 """The duration of a look-up from which the name service counts as failing."""
 KEEP_S = 10
@@ -94,8 +94,9 @@ def _is_denial(error: Exception) -> bool:
 
 
 class _Answers(Renewed[_Question, _Answer]):
-    """The answers of the name service. Its health depends only on names that it has resolved
-    before, because some come from /etc/hosts, and others have no working server at any time."""
+    """The answers of the name service. Failures are recorded for each name, because a success may
+    come from /etc/hosts while DNS is down. A name that has never resolved shows no outage, because
+    its zone may have no working server at all."""
 
     def __init__(self) -> None:
         super().__init__("DNS", self._look_up)
@@ -140,8 +141,8 @@ class _Answers(Renewed[_Question, _Answer]):
     def _begin(
         self, question: _Question, *, anew: bool, patient: bool, grace_ms: int = 0
     ) -> tuple[list[concurrent.futures.Future[_Answer]], float | None]:
-        """Starts a look-up if one is due. Returns the running one, and the seconds to wait for it.
-        A `patient` caller waits to its end unless there are values."""
+        """Starts a look-up if one is due. Returns the look-up to wait for, if any, and the limit in
+        seconds. A `patient` caller has no limit as long as the name has never resolved."""
         running, running_ms = self.renew(question, at_once=anew)
         last = self.last(question)
         if running is None:
@@ -200,7 +201,8 @@ def addresses(
     """Returns the addresses of a host, IPv4 first. Raises socket.gaierror.
 
     With `anew`, it waits for a new look-up, and uses the last good addresses only if that fails.
-    Unless it is `patient`, it waits only once for a name that has never had an address.
+    For a name that has never had an address, a `patient` caller waits for every look-up to end.
+    Other callers wait only for the first one, and then get its error.
     """
     if is_ip(host):
         return [host]

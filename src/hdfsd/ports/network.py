@@ -51,8 +51,8 @@ class Network(Protocol):
         """Connects and returns the protocol. Raises ConnectFailed (refused, unreachable, unknown
         name, deadline).
 
-        A name is looked up again for each call. Its last good addresses are used if the name
-        service is slow or fails.
+        A name is looked up again unless that was done in the last second. Its last good addresses
+        are used if the name service is slow or fails.
         """
         ...
 
