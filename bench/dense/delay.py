@@ -1,4 +1,7 @@
-"""Adapter. Measures transfers between a client and three DataNodes that are all far apart."""
+"""Adapter. Measures transfers between a client and three DataNodes that are all far apart.
+
+IP packets of up to 9,000 bytes are delayed, so TCP's slow start counts.
+"""
 
 from __future__ import annotations
 

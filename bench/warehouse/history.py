@@ -1,6 +1,8 @@
 """Adapter. Writes the history of a data warehouse as edits, and places its replicas.
 
-docs/reference/scale.md describes the shape. The namespace has ten areas of equal size.
+The namespace has ten areas of equal size. It has 16 files in a directory, names of 63 characters
+and 1.4 blocks a file. A tenth of the files is striped, a tenth is encrypted, half have ACLs, and
+four fifths are in daily snapshots of a week.
 """
 
 from __future__ import annotations

@@ -22,7 +22,7 @@ CODE = [
 ]
 
 PAGE = re.compile(r"(?<![\w/.-])([\w./-]+\.md\b)((?:,|\s|and\b|#[\w-]+)*)")
-"""A page and the anchors after it: `docs/reference/protocol.md#znodes and #election`."""
+"""A page and the anchors after it: `docs/reference/protocol.md#znodes and #leases`."""
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)#?([\w-]*)\)")
 NUMBER = re.compile(r"\b[DPQJFST][1-9]\d?\b")
 """Decisions and invariants. test_docs.py checks the numbers that occur only in `ensure`."""
@@ -107,7 +107,7 @@ def test_pages_have_lower_case_names_in_the_folder_of_their_readers() -> None:
 @pytest.mark.parametrize(
     ("text", "complaints"),
     [
-        ("docs/reference/protocol.md#znodes and #election", 0),
+        ("docs/reference/protocol.md#znodes and #leases", 0),
         ("docs/reference/protocol.md#znodes,\n#nowhere", 1),
         ("(ha-zk.md section 1)", 2),
         ("(P1, D3)", 0),

@@ -1,7 +1,6 @@
 """Core. Decodes block reports: both encodings of the replicas of one storage.
 
-Source: docs/reference/protocol.md#datanode-reports; Hadoop's BlockListAsLongs (blocksBuffers, and
-the old form in longs).
+Source: Hadoop's BlockListAsLongs (blocksBuffers, and the old form in longs).
 
 A full report needs a lease that a heartbeat has asked for. It consists of varints if the NameNode's
 `capabilities` have bit 0, and otherwise of longs.

@@ -1,6 +1,8 @@
 """Data. Entries of a ledger as bookies store them: header, MAC, content.
 
 Source: BookKeeper's DigestManager and MacDigestManager.
+
+The content of an entry consists of whole operations without a segment header, or is empty.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Data. The znodes of the journal, which record which ledger has each segment's transactions."""
+"""Data. The znodes of the journal, which record which ledger has each segment's transactions.
+
+The znodes have the names and contents of Hadoop 2, in protobuf's text form; hdfsd adds `previous`
+and `moved`.
+"""
 
 from __future__ import annotations
 

@@ -1,11 +1,14 @@
 """Adapter. Syncs a block after its end, which hdfsd's DataNodes offer and Hadoop's do not.
 
-A writer can then leave the wait for the disks until somebody asks for durability. Source:
-docs/reference/protocol.md#syncing-a-finished-block.
+A writer can then leave the wait for the disks until somebody asks for durability.
 
 The client asks all DataNodes of the pipeline. If none confirms, it asks the NameNode whether the
 file still has the block, and then tries any new holders. A DataNode refuses a replica of another
 length, and first verifies one that it may have stored before a restart.
+
+Hadoop's hsync reaches only the block that is being written. hdfsd adds operation 120, which has the
+request of operation 84 and needs the write's token. Each DataNode offers it by adding `+sync` to
+the `message` of its answer to operation 80.
 """
 
 from __future__ import annotations

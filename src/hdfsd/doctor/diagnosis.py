@@ -2,6 +2,10 @@
 
 Some states are normal for a moment. A finding about such a state counts only if a second look, a
 moment later, finds it again.
+
+A new rule is a function from `Cluster` to findings in one of the modules `*_rules`, and in that
+module's `RULES`; its name becomes the rule's. List it in `PASSING` too if the state is normal for a
+moment. `collector` gathers new facts. Add a cluster to `CASES` in the module's test.
 """
 
 from __future__ import annotations

@@ -12,7 +12,7 @@ time, and never takes the lock from its holder. A NameNode that is not ready yie
 A standby seizes the lock without waiting for the holder's session if the holder's machine is lost
 (failover.takeover; not in Hadoop). It then goes through the same steps as any other winner.
 
-Source: docs/reference/protocol.md#election; Hadoop's ActiveStandbyElector. Hadoop ends the process
+Source: docs/reference/protocol.md#znodes; Hadoop's ActiveStandbyElector. Hadoop ends the process
 after several failed connections to ZooKeeper. This elector keeps trying: the active NameNode
 continues to serve without ZooKeeper, and rejoins the election when ZooKeeper is back.
 """

@@ -1,4 +1,8 @@
-"""Data. The NameNode that holds the lock, in the format of the znodes."""
+"""Data. The NameNode that holds the lock, in the format of the znodes.
+
+The data of a znode is the message without a length. Its host is the one of the service RPC address
+if there is one, otherwise of the client RPC address.
+"""
 
 from __future__ import annotations
 

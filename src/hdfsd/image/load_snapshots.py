@@ -1,12 +1,15 @@
 """Core. Loads snapshot states from the sections of an image (FSImageFormatPBSnapshot).
 
-Source: docs/reference/protocol.md#image-snapshots. Errors name file, section and record.
-`restore_snapshots` checks that the messages are consistent.
+Errors name file, section and record. `restore_snapshots` checks that the messages are consistent.
 
 An inode reference says where a moved inode was (name and last snapshot) or where it is now
 (snapshot of the destination). Its index is its position in INODE_REFERENCE: references of INODE_DIR
 come first, then those of SNAPSHOT_DIFF. Deleted inodes that a snapshot shows stay in INODE and are
 in no directory entry.
+
+Snapshot ids start at 0 and are never reused; 2147483646 stands for the present. SNAPSHOT_DIFF has
+an entry per snapshotted inode, followed by its diffs, the newest first. After a `DirectoryDiff`
+come the names that were created.
 """
 
 from __future__ import annotations

@@ -15,6 +15,8 @@ The bits have these meanings:
 
 With an access ACL, the group bits of the mode hold the mask, and the entries for owner, mask and
 others are not stored.
+
+A quota of -1 (not set) is stored as 2**64 - 1. The root has the inode id 16385 and an empty name.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Core. Converts the sections of an image file to and from bytes: summary, records, compression.
 
 An image consists of a magic number, sections of length-delimited records, and a summary with the
-position of each section (docs/reference/protocol.md#image-file; Hadoop's FSImageFormatProtobuf).
-Reading checks every length against the data; errors name the file, the section and the offset.
+position of each section (Hadoop's FSImageFormatProtobuf). Reading checks every length against the
+data; errors name the file, the section and the offset.
 
 A file has `HDFSIMG1`, the sections, a delimited FileSummary, and the size of that summary as an
 i32.
@@ -11,6 +11,8 @@ i32.
 - With compression, each section is a stream of its own, and an empty stream lies between the last
   section and the summary: sections need not touch it.
 - Names that end in `_SUB` are parts of a section for parallel loading. A reader may ignore them.
+
+The summary has the name, offset and length of each section.
 """
 
 from __future__ import annotations

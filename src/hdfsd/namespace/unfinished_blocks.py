@@ -4,6 +4,9 @@ Their replicas are unfinished, and unreadable after a restart of their DataNodes
 block recovery although no lease covers them (invariant S4). Hadoop's edits address blocks by path,
 and these blocks have none. So hdfsd logs the result by setting and removing a hidden xattr of the
 root. In an image the deleted file is still under construction, as in Hadoop's images.
+
+Hadoop replays the recovery of such a block without updating the block, so hdfsd repeats that
+recovery.
 """
 
 from __future__ import annotations

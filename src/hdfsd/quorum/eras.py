@@ -7,6 +7,9 @@ recovery and to its peers.
 The high part of an epoch is its era, and every rewind moves the JournalNodes that take part in it
 to a new one. They accept no other change of the era, and report it in their answers. A quorum
 consists of JournalNodes of one era. Hadoop's JournalNodes report none, and fit into any quorum.
+
+`journal salvage` and `-rollback` raise the epoch to the next multiple of 2**32, and a restore sets
+it to 2**40, so that the next writer notices the rewind.
 """
 
 from __future__ import annotations

@@ -8,6 +8,11 @@ Any majority of distinct JournalNodes meets any other, so processes need not agr
 seat. A reader takes a new seating at once, and a writer between two segments. A JournalNode is
 recognised by an identity in its answers, which survives a restart and differs for a copied
 directory.
+
+Hadoop's JournalNode has no identity and stores no size. Under two IP addresses it promises an epoch
+and acknowledges a transaction only once, but other votes count it twice. That is safe with a list,
+whose majorities always share an address, and not with a shared name whose answer lacks another
+JournalNode.
 """
 
 from __future__ import annotations

@@ -3,6 +3,9 @@
 A call ends with a reply, with ConnectFailed (no part of it was sent, so it is safe to try another
 server) or with OutcomeUnknown (the server may have carried it out). This driver never resends a
 call; the callers of rpc.retry decide whether to repeat it.
+
+With `pulse_ms`, a DataNode of hdfsd sends pulses: pings whose `retryCount` is their interval in
+milliseconds, negated while the link loses many packets. Hadoop ignores them.
 """
 
 from __future__ import annotations

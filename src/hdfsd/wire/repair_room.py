@@ -1,7 +1,6 @@
 """Data. The fields of a heartbeat and its reply with which a DataNode asks for repairs.
 
 Hadoop's DataNodes never ask, and Hadoop's NameNode never invites, so both keep Hadoop's pace.
-Source: docs/reference/protocol.md#requests-for-repairs.
 
 The fields are varints with numbers from 10101 on, which Hadoop skips. The orders are Hadoop's
 commands. `xceiverCount` leaves out arriving copies, so that they do not make a DataNode too busy

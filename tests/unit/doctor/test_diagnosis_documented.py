@@ -93,8 +93,6 @@ MESSAGES: Mapping[str, str] = {
     "`another writer, of epoch N, has replaced epoch M`": NO_FAULT,
     "`write: another writer has taken over: … the ledger is fenced`, `NN has become the writer"
     " after NN`": NO_FAULT,
-    "`Not enough non-faulty bookies available: …`": "few-bookies",
-    "`there is no BookKeeper at /ledgers: …`": "few-bookies",
     "`no answer within 20000 ms`, `still no answer: process N waits for it`": "directory-hangs",
     "`its edits were moved to …`; on Hadoop's NameNodes an error about epoch"
     " `-9223372036854775808`, or `Cannot start an HA namenode with name dirs that need recovery`": (
@@ -104,9 +102,6 @@ MESSAGES: Mapping[str, str] = {
         "no-active failover-failed"
     ),
     "`txid N was acknowledged, but the segments end at M`": "no-active failover-failed",
-    "`Cannot start datanode because the configured max locked memory size … is more than the"
-    " datanode's available RLIMIT_MEMLOCK ulimit`": "memory-not-lockable",
-    "`…/cluster.json: can't be read`": OF_A_COMMAND,
 }
 FULL_DISKS: Mapping[str, str] = {
     "the active NameNode": "namenode-unhealthy disk-nearly-full",
@@ -122,10 +117,7 @@ JOURNALS: Mapping[str, str] = {
 }
 ELECTIONS: Mapping[str, str] = {
     "two controllers have the same `dfs.ha.namenode.id`": "controller-of-another-namenode",
-    "the breadcrumb is unreadable": "failover-failed",
-    "the lock is unreadable": "lock-unreadable",
     "the breadcrumb names a NameNode that the configuration lacks": "failover-failed",
-    "wrong ACL or credentials": "controller-unreachable",
 }
 OUTAGES: Mapping[str, str] = {
     "its process ends": "namenode-unreachable",
@@ -152,8 +144,6 @@ OUTAGES: Mapping[str, str] = {
 }
 BACKUPS: Mapping[str, str] = {
     "is dead, frozen or more than 64 MB behind": "backup-behind",
-    "returns": NO_FAULT,
-    "outlives a restart of the NameNode": NO_FAULT,
     "has more transactions than the NameNode": "backup-behind",
 }
 

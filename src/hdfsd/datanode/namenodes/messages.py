@@ -1,7 +1,6 @@
 """Core. Messages between a DataNode and its NameNodes: registration, heartbeats, block reports.
 
-Source: docs/reference/protocol.md#datanode-reports; Hadoop's DatanodeProtocol.proto and
-BPServiceActor.
+Source: Hadoop's DatanodeProtocol.proto and BPServiceActor.
 
 In `StorageInfoProto`, the layout version is unsigned: -57 is sent as 4294967239. Required fields
 without a meaning still have to be there, such as the empty token of each located block.

@@ -1,8 +1,7 @@
 """Core. Reads the snapshot diffs of an image, and reconstructs an inode's state in a snapshot.
 
 The diffs of an inode go back from its last state, newest first. Its state in a snapshot is the
-result of all diffs whose ids are at least that snapshot's
-(docs/reference/protocol.md#image-snapshots).
+result of all diffs whose ids are at least that snapshot's (image.load_snapshots).
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Driver. /imagetransfer of a NameNode: sends images and edits (web.namenode.stored_files), and
 receives checkpoints.
 
-hdfsd's additions: docs/reference/protocol.md#images-over-http; order of the checks: Hadoop's
+standby.image_upload has hdfsd's additions. The order of the checks is that of Hadoop's
 ImageServlet. Whether an image is wanted is decided before its body is read, so a peer that waits
 for that answer need not send an unwanted one.
 
