@@ -121,7 +121,11 @@ class ActiveLog:
 
     async def claim_epoch(self) -> None:
         if self._make_writer is not None:
+            before = self._stored_txid
             self.read_reached_txid()
+            if self._stored_txid < before:
+                # The operator may have removed `seen_txid` while this NameNode was a standby.
+                await self._marks.note_accepted_loss()
             self.writer = self._make_writer()
             self.recovered_txid = await recover_journal(self.writer, self.reached_txid)
             self._former_writer = FormerWriter(self._clock.now_ms())

@@ -74,8 +74,8 @@ def describe_loss(what: str, last_txid: int, reached: int, remedy: str = RESTORE
 def ways_out(end: str, remedy: str = RESTORE) -> str:
     """Returns the manual's advice for edits that reach only to `end`."""
     return (
-        f"{remedy}. To accept the loss instead, remove {CURRENT}/{SEEN_TXID} and all images after"
-        f" {end} from the name directories of every NameNode"
+        f"{remedy}. To accept the loss instead, stop all NameNodes, and remove"
+        f" {CURRENT}/{SEEN_TXID} and all images after {end} from their name directories"
     )
 
 

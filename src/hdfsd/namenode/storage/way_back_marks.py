@@ -24,7 +24,7 @@ def is_way_back_marked(disk: Disk, storage: NameStorage) -> bool:
 
 
 class WayBackMarks:
-    """The marks that a NameNode has found at its start."""
+    """The marks that a NameNode has found at its start, or has added since."""
 
     def __init__(self, disk: Disk, storage: NameStorage) -> None:
         self._disk = disk
@@ -35,9 +35,7 @@ class WayBackMarks:
 
     async def read(self) -> None:
         """Raises StorageError if the directories are from different restores, and CorruptData."""
-        if not self._paths(f"{CURRENT}/{SEEN_TXID}"):
-            # An operator removes `seen_txid` to accept the loss of edits (P19).
-            await mark_way_back(self._disk, self._storage)
+        await self.note_accepted_loss()
         self.went_back = is_way_back_marked(self._disk, self._storage)
         restores = {path: self._restore_in(path) for path in self._paths(f"{CURRENT}/{RESTORED}")}
         self.restored = next(iter(restores.values()), None)
@@ -46,6 +44,12 @@ class WayBackMarks:
                 f"{path} has transaction {one.txid}" for path, one in restores.items()
             )
             raise StorageError(f"the name directories are from different restores: {found}")
+
+    async def note_accepted_loss(self) -> None:
+        """Marks a rewind if the operator has removed `seen_txid` to accept a loss (P19)."""
+        if not self._paths(f"{CURRENT}/{SEEN_TXID}"):
+            await mark_way_back(self._disk, self._storage)
+            self.went_back = True
 
     async def clear_went_back(self) -> None:
         self.went_back = False

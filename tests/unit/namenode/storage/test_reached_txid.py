@@ -105,6 +105,23 @@ def test_a_standby_foresees_the_refusal_until_the_journal_is_long_enough() -> No
     on_virtual_time(story, **{"dfs.ha.tail-edits.period": "1h"})
 
 
+@pytest.mark.parametrize("is_running", [False, True])
+def test_an_accepted_loss_skips_ids_also_without_a_restart(is_running: bool) -> None:
+    async def story(made: LivingNameNode) -> None:
+        await made.storage.write_seen_txid(TxId(9))
+        if is_running:
+            await made.lifecycle.start()
+        for directory in made.storage.all_dirs:
+            await made.ports.disk.remove(f"{directory}/current/seen_txid")
+        if not is_running:
+            await made.lifecycle.start()
+        before = made.state.namespace.gen_stamp
+        await made.lifecycle.become_active()
+        assert made.state.namespace.gen_stamp > before
+
+    on_virtual_time(story)
+
+
 async def restart_standby_with_high_seen_txid(small: SmallCluster) -> None:
     process = small.cluster.nodes[f"{small.standby}/namenode"].process
     assert process is not None
