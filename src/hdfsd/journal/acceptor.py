@@ -196,7 +196,8 @@ class Acceptor:
         self._admit(request.reqInfo, effects, decided_txid=request.txid - 1)
         self.keep_size(request, effects)
         if not lineage_in(request.reqInfo):
-            self.keep_lineage(UNKNOWN, effects)  # This writer's timeline would be missing.
+            # The stored lineage would assign this writer's edits to an earlier timeline.
+            self.keep_lineage(UNKNOWN, effects)
         first = TxId(request.txid)
         self.abort_segment(effects)
         self._check_startable(first, request.reqInfo.epoch)
@@ -355,7 +356,8 @@ class Acceptor:
         for segment in doomed:
             effects.append(SetAside(segment, ".trash"))
             del self.state.segments[segment.first_txid]
-        if not self.state.lineage.has_diverged:  # The other history may begin before `start`.
+        # A diverged journal keeps its mark, because it may differ from the others before `start`.
+        if not self.state.lineage.has_diverged:
             self.keep_lineage(UNKNOWN, effects)
         self.state.committed = TxId(start - 1)
         effects.append(NoteCommitted(self.state.committed))

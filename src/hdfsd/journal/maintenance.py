@@ -129,7 +129,8 @@ def follow_peer(acceptor: Acceptor, request: FollowPeer, effects: list[Effect]) 
     state, theirs = acceptor.state, request.lineage
     if why := contradiction(state.lineage, theirs):
         raise IllegalState(f"A peer has another history: {why}")
-    # A journal without a lineage may have lost a newer one, up to the epoch that it has promised.
+    # A journal without a lineage may have served writers that the peer has missed. It therefore
+    # takes the peer's lineage only if that reaches the epoch which this journal has promised.
     if theirs and (state.lineage or theirs.epoch >= state.promised):
         merged = state.lineage.merged(theirs)
         acceptor.keep_lineage(replace(merged, has_diverged=state.lineage.has_diverged), effects)

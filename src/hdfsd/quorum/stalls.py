@@ -1,8 +1,9 @@
 """Driver. Ends a writer's wait for silent JournalNodes if a new epoch could do without them (Q7).
 
-A JournalNode that has missed one request often can't carry out the next ones of that epoch. All
-such requests, of a takeover or of a writer, have the same watch. Once the request is late, all
-voters are probed, and it has stalled if those that a new epoch could use are a quorum.
+A JournalNode that has missed one request often can't carry out the next ones of that epoch, so a
+request may wait for a silent JournalNode although a quorum is running. Takeovers and writers watch
+their requests for that. Once a request is late, all voters are probed. The request has stalled if
+the voters that a new epoch could use are a quorum.
 """
 
 from __future__ import annotations

@@ -35,7 +35,8 @@ writer."""
 WRITER_CONNECTED = "writer_connected"
 """The detail of an answer to newEpoch that says whether a segment's writer is still connected."""
 LAST_TXID = "last_txid"
-"""The detail of an answer to isFormatted that names the journal's last transaction."""
+"""The detail of an answer to isFormatted that names the journal's last transaction. It is 0 if the
+journal has diverged."""
 RESTARTED = "restarted"
 """The detail of an answer to getJournalState that says that no writer has started a segment since
 the journal was loaded. Its directory may have been put back to an older copy (Q10)."""

@@ -43,7 +43,8 @@ def timeline_of_image(own: Lineage, txid: TxId) -> Timeline | None:
 
 
 def is_image_diverged(own: Lineage, txid: TxId, theirs: Timeline) -> bool:
-    """Returns whether the lineage contradicts an image that has `txid` from this timeline."""
+    """Returns whether another NameNode's image contradicts the lineage. The image ends at `txid`,
+    and that transaction belongs to the timeline `theirs`."""
     ours = own.timeline_at(txid)
     if ours is None or ours == theirs or era_of(ours.epoch) != era_of(theirs.epoch):
         return False

@@ -285,7 +285,8 @@ class Follower:
 
     async def _foreseen_loss(self, reported_txid: int, reached: int) -> str:
         """Returns the refusal that a takeover would meet (P19), or "". Only hdfsd's JournalNodes
-        contribute to `reported_txid`, so the segments are listed if it is too low."""
+        contribute to `reported_txid`, so the segments are listed if it is too low. That list may
+        lack the last edits of an unfinished segment, so a takeover can succeed after all."""
         last = reported_txid or self._state.applied_txid
         if last >= reached or self.reader is None:
             return ""

@@ -102,7 +102,7 @@ def divergences(found: Sequence[Content]) -> Iterator[Divergence]:
 
 
 def _went_past(other: Content, start: Start, present: Sequence[Content]) -> bool:
-    """Returns whether a directory has transactions of its own from a start that it has missed.
+    """Returns whether `other`, which has missed a start, has used that start's txids itself.
 
     `present` has the directories that list this start. Hadoop and older releases copy files between
     directories, but not the lists. So a file proves nothing if it may be a copy from `present`.

@@ -1,9 +1,9 @@
 """Driver. The last transaction that a NameNode knows to be durable. Enforces P19.
 
-A shared journal that ends before it was rewound, for example by a restore. The evidence
-is in the name directories: the names of the images, and seen_txid. Hadoop writes seen_txid only at
-the start of a segment, and a standby never does. Here every NameNode with HA also advances it to a
-durable transaction, which Hadoop's NameNode accepts.
+If the shared journal ends before that transaction, it was rewound, for example by a restore. The
+evidence is in the name directories: the names of the images, and seen_txid. Hadoop writes seen_txid
+only at the start of a segment, and a standby never does. Here every NameNode with HA also advances
+it to a durable transaction, which Hadoop's NameNode accepts.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ def require_reached(
 
 
 def describe_loss(what: str, last_txid: int, reached: int, remedy: str = RESTORE) -> str:
-    """Returns the refusal of edits that end before the reached transaction."""
+    """Returns the message for a log that ends at `last_txid`, although `reached` was durable."""
     return (
         f"{what} ends at transaction {last_txid}, but this NameNode has seen transaction"
         f" {reached}: acknowledged edits would be lost."
@@ -72,7 +72,7 @@ def describe_loss(what: str, last_txid: int, reached: int, remedy: str = RESTORE
 
 
 def ways_out(end: str, remedy: str = RESTORE) -> str:
-    """Returns the manual's advice for edits that reach only to `end`."""
+    """Returns `remedy`, and then the steps that accept the loss of all edits after `end`."""
     return (
         f"{remedy}. To accept the loss instead, stop all NameNodes, and remove"
         f" {CURRENT}/{SEEN_TXID} and all images after {end} from their name directories"
