@@ -87,10 +87,11 @@ def script_variables(conf_dir: str | None) -> dict[str, str]:
 def _variables_of(script: Path) -> dict[str, str]:
     """Runs hadoop-env.sh, where sites set the directories of pid files and logs. Bash would take
     the line ends and the byte order mark of an editor on Windows for text, so it gets such a file
-    without them on its standard input."""
+    without them on its standard input, unless the script asks for its own path."""
     content = script.read_bytes()
     plain = content.removeprefix(codecs.BOM_UTF8).replace(b"\r\n", b"\n")
-    source, given = (script, b"") if plain == content else ("/dev/stdin", plain)
+    runs_in_place = plain == content or b"BASH_SOURCE" in content
+    source, given = (script, b"") if runs_in_place else ("/dev/stdin", plain)
     done = subprocess.run(
         ["bash", "-c", 'set -a; . "$1" >&2; exec /usr/bin/env -0', "hdfsd", source],
         env=os.environ | {"HADOOP_CONF_DIR": str(script.parent)},

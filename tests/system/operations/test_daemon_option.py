@@ -120,6 +120,14 @@ def test_a_script_from_windows_names_the_same_pid_file(unit: Unit) -> None:
     assert (found.returncode, found.stderr) == (1, b"chatter\n")
 
 
+def test_a_script_with_a_line_from_windows_finds_its_own_directory(unit: Unit) -> None:
+    with (unit.root / "hadoop-env.sh").open("ab") as script:
+        script.write(b'# pasted\r\nHADOOP_PID_DIR="$(dirname "${BASH_SOURCE[0]}")/run dir"\n')
+    unit.pid_file.parent.mkdir()
+    unit.pid_file.write_text("none\n")
+    assert unit.ask("status journalnode").returncode == 1
+
+
 def test_an_unreadable_script_is_only_reported(unit: Unit) -> None:
     script = unit.root / "hadoop-env.sh"
     script.chmod(0)
