@@ -1,8 +1,10 @@
 """Core. Converts edit log ops to and from frames of bytes, with checksums (Hadoop's FSEditLogOp).
 
-docs/reference/protocol.md#edit-segments describes a frame, and `ops` declares the fields of each
-op. OP_ADD and OP_CLOSE, the most frequent ops, have faster code of their own, which the tests
-compare with the code that is derived from the declarations.
+`ops` declares the fields of each op. OP_ADD and OP_CLOSE, the most frequent ops, have faster code
+of their own, which the tests compare with the code that is derived from the declarations.
+
+A frame has the opcode in one byte, an i32 with the length of itself, the transaction id and the
+fields, the transaction id as an i64, the fields, and a CRC-32 of everything before it.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """Core. Names of edit segments and images in a storage directory.
 
 Source: docs/reference/protocol.md#storage-file-names; Hadoop's NNStorage.
+
+A `.md5` file is one line: 32 hexadecimal digits, ` *`, and the name of the image.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Core. Decides whether a contradiction in an image is an error or a repair, and reports it."""
+"""Core. Decides whether a contradiction in an image is an error or a repair, and reports it.
+
+An image is refused if it refers to unknown records, or if a repair would lose data, as with two
+present files at one path.
+"""
 
 from __future__ import annotations
 

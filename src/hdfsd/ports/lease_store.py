@@ -2,6 +2,9 @@
 
 etcd and Kubernetes are such stores. `failover.leases` builds a `ports.coordination.Coordination` on
 them.
+
+The lock and the breadcrumb contain the same message as the znodes, in Base64. Every write except a
+renewal has a new random stamp, by which controllers recognise a restored backup.
 """
 
 from __future__ import annotations

@@ -1,7 +1,13 @@
-"""Data. VERSION files, which are Java properties (docs/reference/protocol.md#version-files).
+"""Data. VERSION files, which are Java properties.
 
 A file has a comment with the date, and then one `key=value` per line. URLs carry the values as
 `layoutVersion:namespaceID:cTime:clusterID`.
+
+Every file has `layoutVersion`: -67 for a NameNode, the writer's for a JournalNode, and -57 for a
+DataNode and a block pool. All but a block pool's have `storageType` (NAME_NODE, JOURNAL_NODE or
+DATA_NODE) and `clusterID`. All but a DataNode's have `namespaceID`. `cTime` is the time of the
+creation or the last upgrade in ms, and 0 for a DataNode. NameNodes and block pools have
+`blockpoolID`, and DataNodes have `datanodeUuid` and `storageID`.
 """
 
 from __future__ import annotations

@@ -4,8 +4,8 @@ CRCs are linear: the CRC of two joined pieces follows from their CRCs and the le
 So a run of chunks is checked with *one* CRC over all of its bytes, compared with the stored chunk
 CRCs combined by table look-ups. Only if they differ are the chunks checked one by one. 64 KiB take
 5 µs this way instead of 25 µs, and a single bad chunk is always found. The extension needs none of
-this, and no numpy: it computes the CRC of every chunk. Source:
-docs/reference/protocol.md#datanode-volumes; Hadoop's DataChecksum and CrcUtil.
+this, and no numpy: it computes the CRC of every chunk. Source: datanode.replicas.layout; Hadoop's
+DataChecksum and CrcUtil.
 """
 
 from __future__ import annotations

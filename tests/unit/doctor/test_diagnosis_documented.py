@@ -115,10 +115,6 @@ JOURNALS: Mapping[str, str] = {
     "`less than a majority of N`": "journal-without-majority journalnode-behind",
     "`knows txid N as committed, but a majority holds only up to M`": "committed-edits-missing",
 }
-ELECTIONS: Mapping[str, str] = {
-    "two controllers have the same `dfs.ha.namenode.id`": "controller-of-another-namenode",
-    "the breadcrumb names a NameNode that the configuration lacks": "failover-failed",
-}
 OUTAGES: Mapping[str, str] = {
     "its process ends": "namenode-unreachable",
     "its machine loses many packets": "datanode-stale",
@@ -156,7 +152,6 @@ BACKUPS: Mapping[str, str] = {
         ("disks", "disk of", 0, FULL_DISKS),
         ("journalnodes", "problem", 0, JOURNALS),
         ("single-namenode", "the BackupNode …", 0, BACKUPS),
-        ("election", "situation", 0, ELECTIONS),
         ("failover", "fault of the active NameNode", 0, OUTAGES),
     ],
 )

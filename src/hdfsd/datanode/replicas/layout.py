@@ -6,6 +6,8 @@ BlockPoolSlice (layout version -57).
 A finalized replica is in `subdirA/subdirB`, where A is `(id >> 16) & 31` and B is `(id >> 8) & 31`.
 After a restart, the replicas in `rbw` are RWR: waiting to be recovered. A replica stays RBW if the
 file `rbw/.blk_ID.restart` has a time in the future, in decimal milliseconds since 1970.
+
+A `.meta` file has a u16 version (1), a u8 checksum type, an i32 chunk size, and one CRC per chunk.
 """
 
 from __future__ import annotations

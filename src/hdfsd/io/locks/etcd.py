@@ -2,7 +2,7 @@
 
 The record has two keys, which are read and replaced in transactions. The lock's key is attached to
 a lease of etcd, so etcd deletes it when the renewals stop, and renewals add nothing to etcd's
-history (docs/reference/protocol.md#leases).
+history (ports.lease_store).
 
 The keys are below `PREFIX/NAMESERVICE/`. `ActiveStandbyElectorLock` is JSON with `session` and
 `data`. `ActiveBreadCrumb` is JSON with `stamp`, `version` and `data`, which may be null.

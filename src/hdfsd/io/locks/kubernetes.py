@@ -1,8 +1,8 @@
 """Adapter. The election's record as a Lease object of Kubernetes.
 
-The holder is in the Lease's usual fields, and the rest is in annotations
-(docs/reference/protocol.md#leases). Every write is a patch that names the resourceVersion which it
-replaces. Kubernetes never expires a Lease: `failover.leases.observer` decides that.
+The holder is in the Lease's usual fields, and the rest is in annotations (ports.lease_store). Every
+write is a patch that names the resourceVersion which it replaces. Kubernetes never expires a Lease:
+`failover.leases.observer` decides that.
 
 The lock consists of `holderIdentity`, `leaseDurationSeconds`, and the annotations `hdfsd/lock` and
 `hdfsd/renewal`. The other annotations are `hdfsd/breadcrumb`, `hdfsd/breadcrumb-version` and

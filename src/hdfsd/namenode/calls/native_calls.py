@@ -10,6 +10,13 @@ paths with more than seven missing parents, a directory's first change after a s
 near a quota, and all changes during a large deletion. The extension may write a reply's fields in
 another order than Python. The retry cache keeps the whole reply to the creation of an encrypted or
 striped file, because the key or the policy is part of it.
+
+No answer is cached. The extension's view of the columns lives for one run, during which the event
+loop does nothing else, so nothing has to be invalidated.
+
+Python decides access. `Principal.granted` evaluates each combination of user, permission and ACL
+once, and the extension remembers the result. All three objects are immutable, so a change of groups
+or ACLs is a new combination.
 """
 
 from __future__ import annotations
