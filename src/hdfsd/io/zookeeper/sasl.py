@@ -37,8 +37,13 @@ from hdfsd.security.zookeeper_login import Password
 log = logging.getLogger(__name__)
 
 CONTROLLER_OPTIONS = variables_of("zkfc")
-JOURNAL_OPTIONS = (*CONTROLLER_OPTIONS, "HADOOP_NAMENODE_OPTS", "HDFS_NAMENODE_OPTS")
 """The variables with Java properties. A later one overrides an earlier one."""
+JOURNAL_OPTIONS = (
+    *("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "HADOOP_OPTS", "HADOOP_NAMENODE_OPTS"),
+    *("HDFS_ZKFC_OPTS", "HDFS_NAMENODE_OPTS", "_JAVA_OPTIONS"),
+)
+"""A journal may share the controller's login, but not through HADOOP_ZKFC_OPTS. Ambari names a
+section there that the NameNode's own JAAS file lacks."""
 LEVELS = (Protection.AUTHENTICATION,)
 DIGEST = Service(b"zk-sasl-md5", b"zookeeper/zk-sasl-md5", "the SASL protection of ZooKeeper")
 RECONNECTION_WAIT_S = 1.0
