@@ -49,7 +49,7 @@ class SerialRunner:
 
 
 class _Call:
-    """A coroutine on its way to an event loop in another thread, and its task there."""
+    """A coroutine that runs as a task in the event loop of another thread."""
 
     def __init__(self, coroutine: Coroutine[Any, Any, Any]) -> None:
         self.coroutine = coroutine

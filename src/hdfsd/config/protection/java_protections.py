@@ -141,9 +141,9 @@ def zookeeper_tls(
     truststore: KeyFile | None = None,
     keystore: KeyFile | None = None,
 ) -> ClientTlsSettings | None:
-    """Returns the TLS of ZooKeeper's client, or None without TLS. The stores that Hadoop's keys
-    name turn it on too, and come first. `read` returns the password in a file. Raises
-    ConfigError."""
+    """Returns the TLS of ZooKeeper's client, or None without TLS. `truststore` and `keystore` come
+    from Hadoop's keys and override the stores of the properties. A `truststore` also turns TLS on.
+    `read` returns the password in a file. Raises ConfigError."""
     if truststore is None and not is_on(properties, SECURE, default=False):
         return None
 

@@ -156,8 +156,8 @@ def java_truststore(java_property: Callable[[str], str | None]) -> KeyFile | Non
 
 
 def java_versions(listed: str | None, versions: tuple[str, ...] = TLS_VERSIONS) -> tuple[str, ...]:
-    """Leaves out those of the versions that are older than all in a Java property's list. As in
-    Java, the versions stay if the list has none of them."""
+    """Returns `versions` from the oldest one that a Java property lists, because the list only sets
+    a minimum. A list that names none of them changes nothing."""
     first = next((at for at, version in enumerate(versions) if version in (listed or "")), 0)
     return versions[first:]
 

@@ -42,8 +42,9 @@ async def renew_kept() -> None:
 
 
 async def _get(login: Login, name: PrincipalName, host: str) -> None:
-    """Asks until the KDC has answered. It tries each host that the peer's principal may have: the
-    configured one, and the name of its address. An IP address occurs only in those for HTTP."""
+    """Requests a peer's tickets until the KDC has answered. The peer's principal may contain the
+    configured host or the name of its address, so both are tried. Only principals for HTTP may
+    contain an IP address."""
     while True:
         with suppress(ConnectFailed):
             own = [] if is_ip(host) and name.service != "HTTP" else [host]

@@ -236,7 +236,7 @@ class RealLogin:
         with gssapi.configured(self.krb5_conf):
             store = {"keytab": f"FILE:{keytab_path}"}
             keys = gssapi.Credentials(gssapi.ACCEPT, principal, store, action)
-        # The library compares the number of a key only if it is given one whole principal.
+        # The library insists on the ticket's key version only for a principal without a wildcard.
         is_exact = principal is not None and not principal.endswith("/*")
         others = partial(self._only_keys_of, keytab_path, str(principal)) if is_exact else None
         return gssapi.Context(keys, action, krb5_conf=self.krb5_conf, of_any_number=others)

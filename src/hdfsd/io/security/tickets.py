@@ -86,7 +86,7 @@ class _Ticket:
     def __init__(self) -> None:
         self.cache = f"MEMORY:hdfsd-{secrets.token_hex(8)}"
         self.end_s = 0.0
-        """The end of its use, by the wall clock."""
+        """The wall-clock time from which the ticket is no longer used."""
         weakref.finalize(self, _destroy, self.cache, os.getpid()).atexit = False
 
     def credentials(self, action: str) -> gssapi.Credentials:
@@ -185,7 +185,7 @@ class KeytabTickets:
         try:
             return self._request(own, service)
         except KerberosFailed as error:
-            # The KDC may have refused our own ticket, as it does once the realm has a new key.
+            # After the realm gets a new key, the KDC refuses older ticket-granting tickets.
             is_unknown = cause_of(error.message) is Cause.UNKNOWN_PRINCIPAL
             if is_unknown or (login := self._renewed.refuse(_OWN)) is None:
                 raise

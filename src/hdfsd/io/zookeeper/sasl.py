@@ -80,7 +80,8 @@ class ZooKeeperLogin:
         """Whether a server has accepted the login. A refusal is then no mistake of the settings."""
         self._prepared: set[tuple[str, str]] = set()
         self._late: dict[tuple[str, str], Future[Begun]] = {}
-        """The results of `begin` that no connection waits for any more, by host and address."""
+        """The calls of `begin` that no connection waits for, by host and address. The next
+        connection joins a call that is still running, instead of asking the KDC again."""
         self._credentials = credentials
         self._properties = properties
         self._is_canonical = zookeeper_login.uses_canonical_host(properties)
@@ -251,8 +252,8 @@ class SaslConnection(ResolvingConnection):
             self.handler.complaint = message
             raise zk.ConnectionDropped(message) from error
         if login.is_required:
-            # A daemon that has logged in before opens a new session later, because a server's new
-            # keytab may only be on its way.
+            # If the login has worked before, the server may just be waiting for its new keytab.
+            # ConnectFailed makes the daemon try again later, whereas StorageError ends it.
             self._on_refusal((ConnectFailed if login.has_worked else StorageError)(message))
             raise zk.AuthFailedError(message) from error
         has_none = isinstance(error, _NoSasl) or cause_of(str(error)) is Cause.UNKNOWN_PRINCIPAL
