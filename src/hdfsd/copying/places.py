@@ -150,3 +150,8 @@ def readable_entries(directory: Place) -> Iterator[FileStatus]:
     """Lists a directory, or yields nothing if the user may not do that."""
     with suppress(AccessControl, PermissionError):
         yield from directory.handle.entries()
+
+
+def snapshots_of(directory: Place) -> list[str]:
+    """Returns the names of a directory's snapshots."""
+    return [entry.name for entry in (directory / paths.SNAPSHOT_DIRECTORY).handle.entries()]

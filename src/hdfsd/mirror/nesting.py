@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from hdfsd.base.errors import SnapshotFault
-from hdfsd.copying.places import Place
+from hdfsd.copying.places import Place, snapshots_of
 from hdfsd.copying.tally import reason_of
 from hdfsd.fs.mount_table import is_within
 from hdfsd.mirror.records import Records
 from hdfsd.mirror.state import NeedsOperator
-from hdfsd.mirror.target import snapshots_of
 
 
 def mirror_into(directory: Place) -> str | None:

@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from hdfsd.base.errors import AccessControl, NoSuchMethod, SnapshotFault
 from hdfsd.copying.aliases import overlap_of
-from hdfsd.copying.places import Place
+from hdfsd.copying.places import Place, snapshots_of
 from hdfsd.copying.rules import Rules
 from hdfsd.fs.zones import zone_of
 from hdfsd.mirror.direction import Side, continued_state, reversed_state
@@ -18,7 +18,7 @@ from hdfsd.mirror.nesting import allow_snapshots
 from hdfsd.mirror.open_files import open_files_in
 from hdfsd.mirror.records import Records
 from hdfsd.mirror.state import NeedsOperator, State
-from hdfsd.mirror.target import CANDIDATE, Target, now_ms, snapshots_of
+from hdfsd.mirror.target import CANDIDATE, Target, now_ms
 from hdfsd.wire.messages import client_namenode
 
 ZONE_TRASH = ".Trash"

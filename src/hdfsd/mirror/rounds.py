@@ -15,13 +15,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 from hdfsd.copying.changes import EVERYTHING, Changes
-from hdfsd.copying.places import Place, status_at
+from hdfsd.copying.places import Place, snapshots_of, status_at
 from hdfsd.copying.replay import Replay, changes_between, with_hidden_moves
 from hdfsd.copying.tally import Tally
 from hdfsd.mirror.audit import ReplacementGuard
 from hdfsd.mirror.open_files import open_files_in, take_snapshot
 from hdfsd.mirror.state import NeedsOperator, Step
-from hdfsd.mirror.target import CANDIDATE, Target, now_ms, snapshots_of
+from hdfsd.mirror.target import CANDIDATE, Target, now_ms
 from hdfsd.mirror.zone_keys import ZoneKeys
 
 

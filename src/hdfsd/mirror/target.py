@@ -15,9 +15,9 @@ from typing import Any
 
 from hdfsd.base.control_characters import one_line
 from hdfsd.base.errors import IOFault
-from hdfsd.base.paths import RESERVED_RAW, SNAPSHOT_DIRECTORY
+from hdfsd.base.paths import RESERVED_RAW
 from hdfsd.copying.changes import EVERYTHING, Changes
-from hdfsd.copying.places import Place
+from hdfsd.copying.places import Place, snapshots_of
 from hdfsd.copying.replay import Replay, changes_between, with_hidden_moves
 from hdfsd.copying.rules import Kept, Rules
 from hdfsd.copying.tally import Stopped, Tally
@@ -47,10 +47,6 @@ Guard = Callable[[Place], bool]
 
 def now_ms() -> int:
     return time.time_ns() // 1_000_000
-
-
-def snapshots_of(directory: Place) -> list[str]:
-    return [entry.name for entry in (directory / SNAPSHOT_DIRECTORY).handle.entries()]
 
 
 class _LockedTally(Tally):

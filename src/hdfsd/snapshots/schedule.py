@@ -10,8 +10,7 @@ from collections.abc import Callable
 
 from hdfsd.base.errors import SnapshotFault
 from hdfsd.base.snapshot_policy import Policy
-from hdfsd.copying.places import Place
-from hdfsd.mirror.target import snapshots_of
+from hdfsd.copying.places import Place, snapshots_of
 from hdfsd.snapshots import retention
 
 Report = Callable[[str, Place], None]

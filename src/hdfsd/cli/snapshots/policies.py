@@ -12,10 +12,10 @@ from hdfsd.base.control_characters import one_line
 from hdfsd.base.errors import HdfsdError, InvariantBroken, UsageError
 from hdfsd.base.snapshot_policy import COUNT_MAX, Policy, is_overdue, scheduled_among
 from hdfsd.cli.snapshots.columns import print_columns
-from hdfsd.copying.places import Clients, Place
+from hdfsd.copying.places import Clients, Place, snapshots_of
 from hdfsd.copying.tally import reason_of
+from hdfsd.io.clock import RealClock
 from hdfsd.io.process.logs import print_error
-from hdfsd.mirror.target import now_ms, snapshots_of
 from hdfsd.snapshots import schedule
 from hdfsd.snapshots.policy import (
     administered,
@@ -65,7 +65,7 @@ def keep(clients: Clients, options: argparse.Namespace) -> int:
     directory = administered(clients, options.directory)
     set_policy(directory, policy)
     print(one_line(f"{directory} keeps {policy} snapshots; let a timer call `hdfsd snapshots run`"))
-    schedule.take_due(directory, policy, now_ms(), _report)
+    schedule.take_due(directory, policy, RealClock().wall_ms(), _report)
     return 0
 
 
@@ -80,7 +80,7 @@ def run(clients: Clients, options: argparse.Namespace) -> int:
     apply = schedule.rehearse if options.dry_run else schedule.run
 
     def visit(directory: Place, stored: bytes) -> None:
-        apply(directory, Policy.decoded(stored), now_ms(), _report)
+        apply(directory, Policy.decoded(stored), RealClock().wall_ms(), _report)
 
     return _visit_policies(clients, options.tops, visit)
 
@@ -97,7 +97,7 @@ def show(clients: Clients, options: argparse.Namespace) -> int:
                 **policy._asdict(),
                 "snapshots": len(taken),
                 "newest": taken[-1].name if taken else None,
-                "overdue": is_overdue(stored, names, now_ms()),
+                "overdue": is_overdue(stored, names, RealClock().wall_ms()),
             }
         )
 

@@ -15,6 +15,7 @@ from hdfsd.cli.snapshots.versions import local_time
 from hdfsd.copying.places import Clients, Place
 from hdfsd.copying.rules import Rules
 from hdfsd.copying.tally import COPY, FAIL, MKDIR, SKIP, Tally
+from hdfsd.io.clock import RealClock
 from hdfsd.snapshots.restore import Expired, Restore
 from hdfsd.snapshots.restored_files import DIFFERS, NEWER, NOT_KEPT, UPDATE
 from hdfsd.snapshots.versions import History, live_place
@@ -72,7 +73,7 @@ class _Report(Tally):
 def run(clients: Clients, options: argparse.Namespace) -> int:
     history = History(live_place(clients, options.path))
     target = history.place if options.to is None else live_place(clients, options.to)
-    snapshot = history.choose(options.at, time.time_ns() // 1_000_000)
+    snapshot = history.choose(options.at, RealClock().wall_ms())
     restore = Restore(history, snapshot, target)
     _say(
         f"Restoring {history.place.path}{'' if options.to is None else f' to {target.path}'} from"
