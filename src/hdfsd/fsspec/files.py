@@ -16,7 +16,7 @@ from hdfsd.fs.session import Upload
 from hdfsd.fsspec.read_ahead import ReadAhead
 
 if TYPE_CHECKING:
-    from _typeshed import ReadableBuffer, WriteableBuffer
+    from _typeshed import ReadableBuffer
 
 LINE_BYTES = 1 << 12
 """The size of the pieces in which `readline` looks for the end of a line."""
@@ -127,7 +127,9 @@ class ReadFile(AbstractBufferedFile):  # type: ignore[misc]
     def read(self, length: int | None = -1) -> bytes:
         return self._read(length)
 
-    def readinto(self, b: WriteableBuffer) -> int:
+    def readinto(self, b: Any = None, *, buffer: Any = None) -> int:
+        """Fills `b`, which is fsspec's name, or `buffer`, which is that of the release 8b43bf26."""
+        b = buffer if b is None else b
         start = self._position["start"]
         if not isinstance(cache := self.cache, ReadAhead):
             return int(super().readinto(b))

@@ -312,6 +312,10 @@ def test_ranges_are_slices_across_blocks(fs: HdfsdFileSystem, top: str) -> None:
             copy.fs.close()
         file.seek(-4, os.SEEK_END)
         assert (file.read(), file.read()) == (DATA[-4:], b"")
+        file.seek(0)
+        file.readinto(b=(first := bytearray(3)))
+        file.readinto(buffer=(second := bytearray(3)))
+        assert first + second == DATA[:6]
 
 
 @pytest.mark.parametrize("options", [{}, {"block_size": 1000}, {"cache_type": "bytes"}], ids=str)
