@@ -20,7 +20,7 @@ from hdfsd.base.units import parse_duration_ms, parse_size_bytes, rough_duration
 from hdfsd.cli.common.argparse_syntax import syntax_of_parser
 from hdfsd.cli.common.interruptions import cleaning_up_at_signals
 from hdfsd.copying.handles import HdfsHandle
-from hdfsd.copying.places import Clients, Place
+from hdfsd.copying.places import Clients, Place, snapshots_of
 from hdfsd.copying.rules import WORKERS_MAX
 from hdfsd.copying.tally import reason_of
 from hdfsd.io.process.code_copy import run_from_copy
@@ -31,7 +31,7 @@ from hdfsd.mirror.records import Records
 from hdfsd.mirror.rounds import Rounds
 from hdfsd.mirror.service import Service
 from hdfsd.mirror.state import NeedsOperator, State
-from hdfsd.mirror.target import RULES, now_ms, snapshots_of
+from hdfsd.mirror.target import RULES, now_ms
 
 log = logging.getLogger(__name__)
 
