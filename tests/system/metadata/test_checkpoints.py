@@ -6,6 +6,7 @@ import os
 import re
 import shutil
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -104,14 +105,15 @@ def assert_saved(cluster: MiniCluster) -> None:
 @pytest.mark.soak
 def test_acknowledged_writes_survive_sigkill_of_all_processes(cluster: MiniCluster) -> None:
     for seed in (11, 12):
+        saved = newest_on_both(cluster, 0)
         with writing(cluster, seed=seed) as work:
+            wait_for("a new image on both sides", partial(newest_on_both, cluster, saved))
             work.wait_for_more(10)
         cluster.kill_everything()
         cluster.up()
         cluster.wait_for_active()
         assert_all_there(cluster, work.writers)
     assert_journals_agree(cluster)
-    assert_saved(cluster)
 
 
 def test_a_namenode_falls_back_to_its_older_image(cluster: MiniCluster) -> None:

@@ -91,9 +91,15 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         yield made
 
 
-def test_the_daemon_makes_checkpoints_and_shows_them(site: Site) -> None:
+@pytest.fixture(scope="module")
+def secondary(site: Site) -> None:
+    """Starts the SecondaryNameNode, and waits until it has sent an image."""
     site.start("secondarynamenode")
     wait_for("two checkpoints", lambda: len(site.images("name")) >= 2 and len(site.names("name")))
+
+
+@pytest.mark.usefixtures("secondary")
+def test_the_daemon_makes_checkpoints_and_shows_them(site: Site) -> None:
     (bean,) = json.loads(site.page("/jmx?qry=*SecondaryNameNodeInfo"))["beans"]
     assert bean["HostAndPort"] == site.keys["fs.defaultFS"].removeprefix("hdfs://")
     page = (ROOT / "docs/operators/monitoring.md").read_text()
@@ -106,6 +112,7 @@ def test_the_daemon_makes_checkpoints_and_shows_them(site: Site) -> None:
 
 
 @pytest.mark.soak
+@pytest.mark.usefixtures("secondary")
 def test_a_browser_shows_the_last_checkpoint(site: Site, page: Page) -> None:
     page.goto(f"http://{HOST}:{site.secondary_http}/")
     expect(page.locator("#state")).to_contain_text("waiting")
