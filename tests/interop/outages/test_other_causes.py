@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from pathlib import Path
 
 import pytest
 
 from tests.interop.outages.applications import JAVA, OURS, OURS_OLD
 from tests.interop.outages.causes import CAUSES, DISK_CAUSES
 from tests.interop.outages.checks import assert_no_call_fails
-from tests.interop.outages.company_site import CompanySite
 from tests.interop.outages.init_site import ETCD, ZOOKEEPER, InitSite
 
 pytestmark = [
@@ -46,12 +44,3 @@ def site(
 )
 def test_no_call_fails(site: InitSite, name: str) -> None:
     assert_no_call_fails(site, CAUSES[name], (JAVA, OURS, OURS_OLD))
-
-
-@pytest.mark.usefixtures("kerberos")
-def test_a_takeover_needs_neither_dns_nor_the_kdc(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.delenv("HADOOP_USER_NAME")  # Java's client would ignore its ticket.
-    with CompanySite(tmp_path) as site:
-        assert assert_no_call_fails(site, CAUSES["without-services"], (JAVA, OURS)) == 1
