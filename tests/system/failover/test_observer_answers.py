@@ -5,8 +5,10 @@ from __future__ import annotations
 import getpass
 import json
 import os
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
+from pathlib import Path
 from typing import Any
 from urllib.error import HTTPError
 from urllib.request import urlopen
@@ -23,6 +25,7 @@ pytestmark = pytest.mark.system
 
 OBSERVER, ACTIVE = "nn1", "nn2"
 POLICY = "XOR-2-1-1024k"
+NOT_FOLLOWING = "this observer does not follow the journal"
 KEYS = {
     "dfs.namenode.state.context.enabled": "true",
     "dfs.namenode.ec.system.default.policy": POLICY,
@@ -33,10 +36,10 @@ KEYS = {
 class ObservedSite(SmallSite):
     """An observer that clients ask first, and an active NameNode."""
 
-    def start(self) -> None:
+    def start(self, observer_option: str) -> None:
         self.create()
         self.start_namenode(ACTIVE)
-        self.start_namenode(OBSERVER, "-Ddfs.ha.tail-edits.period=3600", "-observer")
+        self.start_namenode(OBSERVER, observer_option, "-observer")
         self.wait_for_namenodes()
         self.must("haadmin", "-transitionToActive", ACTIVE)
 
@@ -63,14 +66,27 @@ class ObservedSite(SmallSite):
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ObservedSite]:
     with ObservedSite(tmp_path_factory.mktemp("observed"), KEYS) as made:
-        made.start()
+        made.start("-Ddfs.ha.tail-edits.period=3600")
         yield made
 
 
-def test_the_doctor_names_an_observer_that_reads_no_edits(site: ObservedSite) -> None:
-    """The site files do not have the observer's long period, so its edits are overdue."""
+def test_the_doctor_accepts_a_lag_that_the_observers_period_explains(site: ObservedSite) -> None:
     site.must("dfs", "-mkdir", "/unseen")
-    assert "this observer does not follow the journal" in site.run("doctor").stdout
+    report = site.run("doctor").stdout
+    assert "2 NameNodes" in report
+    assert NOT_FOLLOWING not in report
+
+
+def test_the_doctor_names_an_observer_that_reads_no_edits(tmp_path: Path) -> None:
+    (unused,) = free_ports(1)
+    began_s = time.monotonic()
+    with ObservedSite(tmp_path, KEYS) as site:
+        site.start(f"-Ddfs.namenode.shared.edits.dir=qjournal://{HOST}:{unused}/ns")
+        site.must("dfs", "-mkdir", "/unseen")
+        assert NOT_FOLLOWING in site.run("doctor").stdout
+        (bean,) = site.get(OBSERVER, "/jmx?qry=Hadoop:service=NameNode,name=FSNamesystem")["beans"]
+    # This time counts from the observer's start, and not from that of the machine.
+    assert 0 < bean["MillisSinceLastLoadedEdits"] <= 1000 * (time.monotonic() - began_s)
 
 
 def test_reads_without_a_state_id_show_the_last_change(site: ObservedSite) -> None:

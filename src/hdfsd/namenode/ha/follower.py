@@ -117,6 +117,7 @@ class Follower:
 
     async def start_tailing(self) -> None:
         """Starts the tasks of a standby. This is also part of the transition from INITIALIZING."""
+        self._state.replayed_ms = self._clock.now_ms()
         self._tasks.start("tail", self.tail_journal())
         await self.start_checkpoints()
         roller = Roller(

@@ -128,7 +128,7 @@ class NameNodeState:
         namespace.leases.stalls = blocks.datanodes.stalls
         self.edit_counts = EditCounts()
         self.replayed_ms = 0
-        """The time at which the last transaction of another NameNode was applied."""
+        """When this NameNode last applied a transaction of another one, or began to follow it."""
         self.log: Log | None = None
         """The open edit log; None unless this NameNode is active."""
         self.on_odd_edit: Callable[[events.Kind, str, str], None] = blocks.events.add
