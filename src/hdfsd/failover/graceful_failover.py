@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import logging
 
-from hdfsd.base.errors import ConnectFailed, HdfsdError, LinkError, ServiceFailed
+from hdfsd.base.errors import ConnectFailed, HdfsdError, LinkError, OutcomeUnknown, ServiceFailed
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.failover.calls import Clients, ServiceStatus, ZkfcClient, reach
@@ -28,6 +28,8 @@ ATTEMPT_WAIT_MS = 60_000
 SAFE_MODE_WAIT_MS, SAFE_MODE_CHECK_MS = 5_000, 100
 """The time in which running DataNodes usually report to a NameNode that has just started, and the
 pause between two checks."""
+CEDE_TRIES = 3
+"""How often the active NameNode's controller is asked to cede if the connection ends each time."""
 
 
 class GracefulFailover:
@@ -141,16 +143,34 @@ class GracefulFailover:
             self._ceded.append(service)
 
     async def _ask_active_to_cede(self, active: NameNodeAddresses) -> None:
+        """Asks the active NameNode's controller to cede. A link that loses packets is a usual
+        reason for a failover, so the lock decides if the answer does not arrive."""
         name = describe(active)
         log.info("asking the controller of %s to cede for %d ms", name, self._timeout_ms)
         service = self._clients.zkfc(active.zkfc)
         self._ceded.append(service)
+        for tries in range(1, CEDE_TRIES + 1):
+            try:
+                await service.cede_active(self._timeout_ms, deadline_ms=self._timeout_ms)
+                return
+            except LinkError as error:
+                log.warning("the controller of %s has not answered: %s", name, error)
+                if await self._is_lock_given_up():
+                    return
+                if isinstance(error, ConnectFailed):
+                    raise ServiceFailed(
+                        f"The controller of {name}, which is active, can't be reached: {error}"
+                    ) from error
+                if tries == CEDE_TRIES or not isinstance(error, OutcomeUnknown):
+                    raise
+
+    async def _is_lock_given_up(self) -> bool:
+        """Returns whether the lock is known to be free, or to be held by this controller."""
         try:
-            await service.cede_active(self._timeout_ms, deadline_ms=self._timeout_ms)
-        except ConnectFailed as error:
-            raise ServiceFailed(
-                f"The controller of {name}, which is active, can't be reached: {error}"
-            ) from error
+            holder = await self._candidate.lock_holder()
+        except LinkError:
+            return False
+        return holder is None or holder.mine
 
     async def _let_rejoin(self) -> None:
         for service in self._ceded:

@@ -318,7 +318,15 @@ class Zkfc:
         if self._harm == "frozen":
             await asyncio.sleep(deadline_ms / 1000)
             raise DeadlineExceeded(f"no answer in {deadline_ms} ms")
+        if self._harm in ("loses a request", "loses all requests"):
+            self._harm = "" if self._harm == "loses a request" else self._harm
+            raise OutcomeUnknown("the server closed the connection")
         await self._controller().cede_active(millis, "a test")
+        if self._harm == "loses answers":
+            raise OutcomeUnknown("the server closed the connection")
+        if self._harm == "answers late":
+            await asyncio.sleep(deadline_ms / 1000)
+            raise DeadlineExceeded(f"no answer in {deadline_ms} ms")
 
     async def graceful_failover(self, *, deadline_ms: int) -> None:
         await self._controller().graceful_failover("a test")
@@ -433,7 +441,8 @@ class World:
         self.tasks: dict[str, asyncio.Task[None]] = {}
         self.zkfcs_dead: set[str] = set()
         self.zkfcs_harmed: dict[str, str] = {}
-        """frozen: accepts connections but never answers; silent: connections time out."""
+        """frozen: accepts connections but never answers; silent: connections time out. `Zkfc` has
+        further harms, of a link that loses packets."""
         self.page_error: HdfsdError | None = None
         self.elsewhere: dict[Address, NameNode] = {}
         """The NameNodes at addresses that the configuration does not have."""

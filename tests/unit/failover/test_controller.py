@@ -8,7 +8,14 @@ from typing import Any
 
 import pytest
 
-from hdfsd.base.errors import ConnectFailed, RemoteFault, ServiceFailed, StorageError
+from hdfsd.base.errors import (
+    ConnectFailed,
+    DeadlineExceeded,
+    OutcomeUnknown,
+    RemoteFault,
+    ServiceFailed,
+    StorageError,
+)
 from hdfsd.failover.calls import RequestSource
 from hdfsd.failover.candidate import ElectionFailed
 from hdfsd.failover.elector import ElectionState
@@ -269,6 +276,33 @@ def test_graceful_failover_among_three_without_an_answer_of_one(
         await world.controllers["nn2"].graceful_failover()
         assert world.active() == ["nn2"]
         assert asyncio.get_running_loop().time() - began_s < at_most_s
+
+    world.run(scenario())
+
+
+@pytest.mark.parametrize("harm", ["loses a request", "loses answers", "answers late"])
+def test_graceful_failover_succeeds_over_a_lossy_link(world: World, harm: str) -> None:
+    async def scenario() -> None:
+        await world.start_all()
+        world.zkfcs_harmed["nn1"] = harm
+        await world.controllers["nn2"].graceful_failover()
+        assert world.active() == ["nn2"]
+
+    world.run(scenario())
+
+
+@pytest.mark.parametrize(
+    ("harm", "error"), [("loses all requests", OutcomeUnknown), ("frozen", DeadlineExceeded)]
+)
+def test_graceful_failover_fails_if_the_active_gets_no_request(
+    world: World, harm: str, error: type[Exception]
+) -> None:
+    async def scenario() -> None:
+        await world.start_all()
+        world.zkfcs_harmed["nn1"] = harm
+        with pytest.raises(error):
+            await world.controllers["nn2"].graceful_failover()
+        assert world.active() == ["nn1"]
 
     world.run(scenario())
 
