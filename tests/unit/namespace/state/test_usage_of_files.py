@@ -14,7 +14,7 @@ from tests.support.fakes.served_namenode import ServedNameNode
 from tests.support.random_quotas import QuotaWalk, occupied, spaces_of_root
 from tests.support.random_snapshots import Walk
 
-SEEDS = [*range(8), *(pytest.param(seed, marks=pytest.mark.soak) for seed in fresh_seeds(16))]
+SEEDS = [*range(8), *fresh_seeds(16)]
 CHECKED = {"create", "mkdirs", "addBlock", "append", "truncate", "setReplication", "rename2"}
 
 
