@@ -354,6 +354,8 @@ class BlockWriter(PipelineWriter):
         self._reasons = self._calls.reasons
         self._appended = False
         self._last_failed = ""
+        self._holders = self._targets
+        """The last pipeline that the NameNode knows. Its DataNodes got all acknowledged bytes."""
         self._began_s = time.monotonic()
         is_required = datanodes.settings.requires_second_replica
         self._nodes_min = pipeline_min(file.replication, is_required=is_required)
@@ -363,7 +365,7 @@ class BlockWriter(PipelineWriter):
         not respond, another block is allocated. Raises HdfsdError."""
         while True:
             self._located = self._calls.add(previous)
-            self._targets = Targets.of(self._located)
+            self._targets = self._holders = Targets.of(self._located)
             self._datanodes.probe_again(self._targets.nodes)
             if self._is_too_short:
                 self._calls.abandon(self._located.b)
@@ -382,6 +384,7 @@ class BlockWriter(PipelineWriter):
     def append_to(self, located: hdfs.LocatedBlockProto) -> None:
         """Opens an existing block for append. Raises HdfsdError."""
         self._located, self._targets = located, Targets.of(located)
+        self._holders = self._targets
         self.offset = located.b.numBytes
         self._appended = True
         self._datanodes.probe_again(self._targets.nodes)
@@ -456,6 +459,7 @@ class BlockWriter(PipelineWriter):
         self._restarting.clear()
         nodes, storage_ids = [node.id for node in self._targets.nodes], self._targets.storage_ids
         self._calls.update_pipeline(self._located.b, new.b.generationStamp, nodes, storage_ids)
+        self._holders = self._targets
 
     def _exclude(self, failure: PipelineFailed) -> None:
         """Removes the failed DataNodes from the targets. Raises IOFault after too many failures
@@ -526,7 +530,24 @@ class BlockWriter(PipelineWriter):
                 break
         if self._is_too_short:
             self.disconnect()
-            raise self._lack_of_second_replica()
+            if not self._return_to_excluded():
+                raise self._lack_of_second_replica()
+            self._add_second_datanode()
+
+    def _return_to_excluded(self) -> bool:
+        """Exchanges the only remaining DataNode for the excluded ones that answer this client, and
+        returns whether there are any. A DataNode with a bad link reports its sound neighbours, and
+        then can't copy its replica to them. This is tried once for each pipeline."""
+        others, self._holders = self._holders.excluding(self._targets.nodes), Targets((), (), ())
+        is_reachable = self._datanodes.is_reachable
+        others = others.excluding([n for n in others.nodes if not is_reachable(n, self._located)])
+        if others.nodes:
+            last = self._targets.nodes[0]
+            log.info("%s: trying the others without %s", name_of(self._located.b), address_of(last))
+            self._datanodes.forget_failures()
+            self._avoid(last)
+            self._targets = others
+        return bool(others.nodes)
 
     def _try_replacement(self) -> bool:
         """Tries to add one DataNode. Returns False if the NameNode has offered none."""

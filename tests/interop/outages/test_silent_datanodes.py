@@ -1,4 +1,4 @@
-"""A DataNode's machine is cut off or has a slow disk, while Java's client writes and reads."""
+"""A DataNode's machine is cut off or has a slow disk, while a client writes and reads."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from time import monotonic, sleep
 
 import pytest
 
-from tests.interop.outages.applications import JAVA, Application
+from tests.interop.outages.applications import JAVA, OURS, Application
 from tests.interop.outages.init_site import NAMENODES, PATIENCE_S, InitSite
 from tests.interop.outages.pauses import OK
 from tests.support.real.commands import output_of
@@ -24,6 +24,7 @@ pytestmark = [
 ]
 
 VICTIM = "m3"
+DATA_PORT = 9866
 FIRST_PROBE_S = 5
 """The time in which the NameNodes learn that Hadoop's DataNode accepts their probes."""
 SUSPECTED, REPORTED = "is suspected", "the next node of a pipeline"
@@ -40,9 +41,10 @@ WITH_EITHER_VICTIM = pytest.mark.parametrize(
 
 
 @contextmanager
-def working(site: InitSite) -> Iterator[Application]:
+def working(site: InitSite, client: str = JAVA) -> Iterator[Application]:
     """Runs the applications, none of whose calls may fail."""
-    application = Application(site, JAVA, VICTIM)
+    site.until_whole()
+    application = Application(site, client, VICTIM)
     with application.process:
         application.until_working()
         yield application
@@ -100,6 +102,14 @@ def test_a_datanode_whose_link_loses_many_packets_is_suspected(tmp_path: Path) -
     with InitSite(tmp_path) as site, working(site) as application:
         site.machines.drop(VICTIM, percent=15)
         until_logged(site, "namenode", "its link loses many packets")
+        until_all_go_on(site, application)
+        site.machines.heal()
+
+
+def test_our_writer_returns_to_the_datanodes_that_a_cut_off_one_has_blamed(tmp_path: Path) -> None:
+    """The victim still reaches the client and the NameNodes, so it does not suspect itself."""
+    with InitSite(tmp_path) as site, working(site, OURS) as application:
+        site.machines.cut(VICTIM, *NAMENODES, port=DATA_PORT)
         until_all_go_on(site, application)
         site.machines.heal()
 
