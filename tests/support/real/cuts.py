@@ -89,6 +89,14 @@ class _Recorder:
             finally:
                 self._lock.release()
 
+    def hold_during_forks(self) -> None:
+        """Keeps a child from inheriting a lock that another thread holds. Python's own handlers of
+        a fork are still recorded in the child, and would wait for that lock for ever."""
+        release = self._lock.release
+        os.register_at_fork(
+            before=self._lock.acquire, after_in_parent=release, after_in_child=release
+        )
+
     def copy_if_changed(self) -> None:
         if (listing := set(_listing(self._directory))) == self._last:
             return
@@ -156,6 +164,7 @@ def _main() -> int:
         after_in_child=partial(after_fork, is_child=True),
         after_in_parent=partial(after_fork, is_child=False),
     )
+    recorder.hold_during_forks()
     threading.setprofile(recorder.on_event)
     sys.setprofile(recorder.on_event)
     return int(cli.main())
