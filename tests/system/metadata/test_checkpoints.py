@@ -7,6 +7,7 @@ import re
 import shutil
 from contextlib import suppress
 from functools import partial
+from itertools import chain
 from pathlib import Path
 
 import pytest
@@ -29,6 +30,8 @@ from tests.system.witnesses import (
 pytestmark = pytest.mark.system
 
 IMAGE = re.compile(r"fsimage_(\d{19})$")
+SAVED = [[f"/saved/{batch}/{number}" for number in range(60)] for batch in range(4)]
+"""Batches of directories. Each batch is long enough to cause a checkpoint."""
 SETTINGS = (
     "dfs.namenode.checkpoint.txns=40",
     "dfs.namenode.checkpoint.check.period=1s",
@@ -76,9 +79,9 @@ def test_checkpoints_of_the_standby_are_uploaded_to_the_active_namenode(
     client, last = client_of(cluster), 0
     active = cluster.wait_for_active()["pid"]
     faults_before = page_faults_of_children(active)
-    for batch in range(4):
-        for number in range(60):
-            client.mkdirs(f"/saved/{batch}/{number}", 0o755, True)
+    for batch in SAVED:
+        for path in batch:
+            client.mkdirs(path, 0o755, True)
         last = wait_for("an image on both sides", lambda last=last: newest_on_both(cluster, last))
         one, two = (images(cluster, namenode)[last] for namenode in ("nn1", "nn2"))
         assert digest(one.read_bytes()) == digest(two.read_bytes())
@@ -97,13 +100,14 @@ def test_checkpoints_of_the_standby_are_uploaded_to_the_active_namenode(
 
 def assert_saved(cluster: MiniCluster) -> None:
     found = client_of(cluster).list_status("/saved", True)
-    names = {row.path for row in found}
-    wanted = {f"/saved/{batch}/{number}" for batch in range(4) for number in range(60)}
-    assert wanted <= names
+    assert set(chain(*SAVED)) <= {row.path for row in found}
 
 
 @pytest.mark.soak
 def test_acknowledged_writes_survive_sigkill_of_all_processes(cluster: MiniCluster) -> None:
+    client = client_of(cluster)
+    for path in chain(*SAVED):
+        client.mkdirs(path, 0o755, True)
     for seed in (11, 12):
         saved = newest_on_both(cluster, 0)
         with writing(cluster, seed=seed) as work:
@@ -113,6 +117,7 @@ def test_acknowledged_writes_survive_sigkill_of_all_processes(cluster: MiniClust
         cluster.up()
         cluster.wait_for_active()
         assert_all_there(cluster, work.writers)
+        assert_saved(cluster)
     assert_journals_agree(cluster)
 
 
