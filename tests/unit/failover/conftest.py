@@ -315,16 +315,14 @@ class Zkfc:
 
     async def cede_active(self, millis: int, *, deadline_ms: int) -> None:
         await self.connect(deadline_ms=deadline_ms)
-        if self._harm == "frozen":
-            await asyncio.sleep(deadline_ms / 1000)
-            raise DeadlineExceeded(f"no answer in {deadline_ms} ms")
         if self._harm in ("loses a request", "loses all requests"):
             self._harm = "" if self._harm == "loses a request" else self._harm
             raise OutcomeUnknown("the server closed the connection")
-        await self._controller().cede_active(millis, "a test")
+        if self._harm != "frozen":
+            await self._controller().cede_active(millis, "a test")
         if self._harm == "loses answers":
             raise OutcomeUnknown("the server closed the connection")
-        if self._harm == "answers late":
+        if self._harm in ("frozen", "answers late"):
             await asyncio.sleep(deadline_ms / 1000)
             raise DeadlineExceeded(f"no answer in {deadline_ms} ms")
 
