@@ -8,11 +8,12 @@ WORLDS := blocks cluster cluster-members directory dns journal machines majority
 SOAK_FOLDERS := $(patsubst %/,%,$(sort $(dir $(call marked,soak))))
 SOAK_JOBS := $(addprefix soak/,$(SOAK_FOLDERS))
 
-# Each of these parts is one process that often waits, so three of them run at a time.
-SHARING_PARTS := $(SOAK_FOLDERS) sim-quiet
-# These parts use all processors or depend on timing, so they run one at a time.
+# These parts use all processors or depend on timing, so they run one at a time. The guests of the
+# NFS tests wait for the host's scheduler at each system call, so they need an idle machine too.
 SERIAL_PARTS := test-planted $(addprefix seeds/,$(WORLDS)) sim-pairs campaigns campaign-coverage \
-  mutants fuzz histories test-python test-conda lint-workflow chaos apps
+  mutants fuzz histories test-python test-conda lint-workflow chaos apps tests/system/nfs
+# Each of these parts is one process that often waits, so three of them run at a time.
+SHARING_PARTS := $(filter-out $(SERIAL_PARTS),$(SOAK_FOLDERS)) sim-quiet
 RELEASE_PARTS := $(SERIAL_PARTS) $(SHARING_PARTS)
 
 # run.PART has the arguments of make for a part. The default is the part's name.
