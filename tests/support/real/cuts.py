@@ -15,7 +15,6 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from functools import partial
 from importlib import import_module
 from pathlib import Path
 from types import FrameType
@@ -72,15 +71,21 @@ class Cuts:
 
 
 class _Recorder:
-    def __init__(self, directory: str, copies: str) -> None:
-        self._directory, self._copies = directory, copies
+    """Records in one process at a time. A child runs Python's own handlers of a fork before it can
+    remove the profile function, so each event checks which process it is in."""
+
+    def __init__(self, directory: str, copies: str, forks: int) -> None:
+        self._directory, self._copies, self._forks = directory, copies, forks
+        self._pid: int | None = os.getpid()
+        self._passes_to_child = False
         self._lock = threading.RLock()
         self._last: object = None
         self._count = 0
 
     def on_event(self, frame: FrameType, event: str, function: object) -> None:
         """Lets only one thread write at a time, so that each copy is a state that has existed."""
-        if event.startswith("c_") and getattr(function, "__name__", "") in WRITING:
+        writes = event.startswith("c_") and getattr(function, "__name__", "") in WRITING
+        if writes and os.getpid() == self._pid:
             if event == "c_call":
                 self._lock.acquire()
                 return
@@ -89,13 +94,17 @@ class _Recorder:
             finally:
                 self._lock.release()
 
-    def hold_during_forks(self) -> None:
-        """Keeps a child from inheriting a lock that another thread holds. Python's own handlers of
-        a fork are still recorded in the child, and would wait for that lock for ever."""
-        release = self._lock.release
-        os.register_at_fork(
-            before=self._lock.acquire, after_in_parent=release, after_in_child=release
-        )
+    def before_fork(self) -> None:
+        self._passes_to_child = self._forks > 0 and os.getpid() == self._pid
+        if self._passes_to_child:
+            self._pid = None
+
+    def after_fork_in_child(self) -> None:
+        if self._passes_to_child:
+            self._pid, self._forks, self._lock = os.getpid(), self._forks - 1, threading.RLock()
+        else:
+            threading.setprofile(None)
+            sys.setprofile(None)
 
     def copy_if_changed(self) -> None:
         if (listing := set(_listing(self._directory))) == self._last:
@@ -147,24 +156,12 @@ def _text(path: Path) -> str:
 
 
 def _main() -> int:
-    recorder = _Recorder(*sys.argv[1:3])
-    forks = [int(sys.argv[3])]
+    recorder = _Recorder(sys.argv[1], sys.argv[2], int(sys.argv[3]))
     del sys.argv[1:4]
-
-    def after_fork(*, is_child: bool) -> None:
-        if is_child != (forks[0] > 0):
-            threading.setprofile(None)
-            sys.setprofile(None)
-        forks[0] -= 1
-
     cli = import_module("hdfsd.cli.main")
     import_module(cli.COMMANDS[next(word for word in sys.argv if word in cli.COMMANDS)][0])
     recorder.copy_if_changed()
-    os.register_at_fork(
-        after_in_child=partial(after_fork, is_child=True),
-        after_in_parent=partial(after_fork, is_child=False),
-    )
-    recorder.hold_during_forks()
+    os.register_at_fork(before=recorder.before_fork, after_in_child=recorder.after_fork_in_child)
     threading.setprofile(recorder.on_event)
     sys.setprofile(recorder.on_event)
     return int(cli.main())
