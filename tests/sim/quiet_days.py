@@ -28,6 +28,7 @@ from hdfsd.image.sections import ImageHeader
 from hdfsd.journal.acceptor import Acceptor
 from hdfsd.journal.layout import COMMITTED_TXID
 from hdfsd.namenode.edits import committer
+from hdfsd.ports.disk import SPARE_BYTES
 from hdfsd.sim.cluster import INFO, JOURNAL_DIR, JOURNALNODES, Cluster
 from hdfsd.sim.ports.disk import SimDisk
 from hdfsd.sim.ports.file_pages import File
@@ -95,10 +96,13 @@ class _FullCluster(Cluster):
             more = {} if machine.name in JOURNALNODES else {name: image, f"{name}.md5": digest}
             entries = machine.platter.directory(_current(machine.name)).entries
             for file, data in (edits | more).items():
-                # Each file has its own name and time in memory, like the one that will replace it.
-                entries[file.encode().decode()] = File(
-                    bytearray(data), bytearray(data), mtime_ms=machine.clock.wall_ms()
-                )
+                # Each file has as many objects of its own as the one that will replace it, because
+                # a difference would look like a leak.
+                seeded = File(bytearray(data), bytearray(data), mtime_ms=machine.clock.wall_ms())
+                if machine.name in JOURNALNODES:
+                    seeded.spare = bytes(seeded.data[:SPARE_BYTES])
+                    seeded.spare_mtime_ms = machine.clock.wall_ms()
+                entries[file.encode().decode()] = seeded
             machine.platter.make_durable(_current(machine.name))
         await self.restart_journalnodes(1_000)
 
