@@ -220,8 +220,8 @@ class QuietCluster:
         # A purge lists three journals once, and two name directories twice.
         names_max = 7 * (hours // CHECKPOINT_HOURS + 1) * (segments_max + 20)
         assert day.listed_names <= names_max, f"listings: {day}"
-        # Six syncs see each new segment, and on some days they compare all segments once.
-        rows_max = 6 * (segments_max + 2 * hours * ROLLS_PER_HOUR)
+        # Six syncs see each new segment up to three times. On day 30 they compare all segments.
+        rows_max = 6 * (segments_max + 3 * hours * ROLLS_PER_HOUR)
         assert day.manifest_rows <= rows_max, f"manifests: {day}"
 
     async def _fail_over_and_restart(self, proxy: NameNodeProxy) -> None:
