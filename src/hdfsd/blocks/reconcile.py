@@ -104,10 +104,13 @@ class Reconciler:
             return
         if is_grown:
             return
+        doomed = storage.node.invalidate.get(block.block_id)
+        if doomed and doomed[1] < block.gen_stamp:
+            # The replica has a newer stamp by now, so the DataNode would refuse this deletion.
+            storage.node.invalidate.discard(block.block_id)
         if row == NO_ROW:
             self._redundancy.removals.delete_orphan(storage, block, state)
             return
-        doomed = storage.node.invalidate.get(block.block_id)
         if doomed and self._redundancy.removals.is_written_off(row, storage.node, block):
             return
         bad = self._corruption(row, block, state)
@@ -117,8 +120,6 @@ class Reconciler:
         self.queued_messages.supersede(storage, block.block_id)
         storage.deleted_replicas.discard(block.block_id)
         storage.node.invalidate.stop_awaiting(block.block_id)
-        if doomed and doomed[1] < block.gen_stamp:
-            storage.node.invalidate.discard(block.block_id)  # The replica was brought up to date.
         if bad is not None:
             self._redundancy.mark_corrupt(row, storage, block, bad)
         elif self._is_being_written(row, state):

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from hdfsd.blocks.repair.removals import WRITER_GRACE_MS
 from hdfsd.wire.messages import datanode
 
 
@@ -13,6 +14,18 @@ def test_the_hint_of_a_balancer_decides_which_replica_is_deleted(world):
     world.add_node("c")
     world.received("c", what, hint="uuid-a")
     assert world.commanded_deletions("a") == [what.block_id]
+
+
+def test_a_replica_that_is_restamped_while_its_file_is_deleted_is_deleted_with_that_stamp(world):
+    world.add_replicas("a", what := world.add_block())
+    world.manager.edits.update_gen_stamp(what.gen_stamp + 1)
+    world.manager.edits.remove_blocks([what.block_id])
+    world.change("a", world.RECEIVING, replace(what, gen_stamp=what.gen_stamp + 1))
+    stamps = []
+    for step_ms in 1, WRITER_GRACE_MS, 1:
+        world.now_ms += step_ms
+        stamps += [one.genStamp for order in world.heartbeat("a") for one in order.blkCmd.blocks]
+    assert stamps == [what.gen_stamp + 1]
 
 
 def test_a_surplus_replica_that_returns_before_its_deletion_is_reported_is_deleted_again(world):
