@@ -247,6 +247,27 @@ class Damage:
                     records.insert(at + 1, _DIFFS.CreatedListEntry(name=links[child]))
         return self._encoded()
 
+    def deleted_while_open(self) -> bytes:
+        """Gives a deleted file a writer and an open block that is newer than its snapshot."""
+        records = self._parts.get(sections.SNAPSHOT_DIFF, [])
+        changed = {one.inodeId for one in self._all(sections.SNAPSHOT_DIFF, _DIFFS.DiffEntry)}
+        files = {one.id: one.file for one in self._inodes if one.HasField("file")}
+        deleted = [
+            (inode_id, diff.snapshotId)
+            for diff in self._all(sections.SNAPSHOT_DIFF, _DIFFS.DirectoryDiff)
+            for inode_id in diff.deletedINode
+            if inode_id in files and inode_id not in changed
+        ]
+        if deleted:
+            inode_id, snapshot_id = self._dice.pick(deleted)
+            file, kind = files[inode_id], _DIFFS.DiffEntry.FILEDIFF
+            length = sum(block.numBytes for block in file.blocks)
+            records.append(_DIFFS.DiffEntry(type=kind, inodeId=inode_id, numOfDiff=1))
+            records.append(_DIFFS.FileDiff(snapshotId=snapshot_id, fileSize=length))
+            file.blocks.add(blockId=1 << 39, genStamp=1001, numBytes=0)
+            file.fileUC.clientName, file.fileUC.clientMachine = "writer", "machine"
+        return self._encoded()
+
     def longer_snapshot(self) -> bytes:
         """Gives a diff more bytes than its blocks, as if Hadoop had truncated one in place."""
         diffs = self._all(sections.SNAPSHOT_DIFF, _DIFFS.FileDiff)
@@ -315,6 +336,7 @@ KINDS: dict[Callable[[Damage], bytes], int] = {
     Damage.text: 1,
     Damage.lost_child: 3,
     Damage.changed_symlink: 1,
+    Damage.deleted_while_open: 4,
     Damage.longer_snapshot: 1,
     Damage.deleted_block: 1,
     Damage.second_parent: 3,

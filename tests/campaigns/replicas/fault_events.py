@@ -16,6 +16,8 @@ from tests.campaigns.replicas.link import Link
 from tests.campaigns.replicas.namenode import image_of
 from tests.campaigns.replicas.works import NEXT_TICK, Steps
 
+UNTIL_DEAD_MS = 40_000
+
 
 def _some_link(cluster: Cluster) -> Link:
     """Prefers the links with a call that has paused, because events that overtake it are rare."""
@@ -28,11 +30,12 @@ def _some_node(cluster: Cluster) -> DataNode:
     return _some_link(cluster).node
 
 
-def _later(cluster: Cluster, repair: Callable[[], object]) -> None:
-    """Repairs a fault after a few ticks, or after the DataNode counts as dead."""
+def _later(cluster: Cluster, repair: Callable[[], object], delay_ms: int = 0) -> None:
+    """Repairs a fault, by default after a few ticks or after the DataNode counts as dead."""
 
     def steps() -> Steps:
-        end_ms = cluster.clock.ms + cluster.dice.pick((1, 4000, 10_000, 40_000, 40_000))
+        delays_ms = 1, 4000, 10_000, UNTIL_DEAD_MS, UNTIL_DEAD_MS
+        end_ms = cluster.clock.ms + (delay_ms or cluster.dice.pick(delays_ms))
         while cluster.has_faults and cluster.clock.ms < end_ms:
             yield NEXT_TICK
         repair()
@@ -189,10 +192,20 @@ def disturb_links(cluster: Cluster) -> None:
     """Cuts off one DataNode or one NameNode, or makes their links lose packets."""
     link, flag = _some_link(cluster), cluster.dice.pick(("is_cut", "is_cut", "is_lossy"))
     links = cluster.dice.pick(([link], link.node.links, cluster.links_of(link.namenode)))
+    _disturb(cluster, links, flag)
+
+
+def lose_switch(cluster: Cluster) -> None:
+    """Cuts off four DataNodes, so that the NameNodes find several dead at once."""
+    links = [link for node in cluster.datanodes[-4:] for link in node.links]
+    _disturb(cluster, links, "is_cut", UNTIL_DEAD_MS)
+
+
+def _disturb(cluster: Cluster, links: list[Link], flag: str, delay_ms: int = 0) -> None:
     for one in links:
         setattr(one, flag, True)
         one.give_up()
-    _later(cluster, lambda: [setattr(one, flag, False) for one in links])
+    _later(cluster, lambda: [setattr(one, flag, False) for one in links], delay_ms)
 
 
 # --- NameNodes ---
@@ -294,6 +307,7 @@ WEIGHTS: dict[Callable[[Cluster], None], int] = {
     time_out_call: 3,
     lose_reply: 4,
     disturb_links: 3,
+    lose_switch: 1,
     fail_over: 4,
     restart_namenode: 2,
     enter_safe_mode: 1,

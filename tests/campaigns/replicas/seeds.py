@@ -13,6 +13,7 @@ from unittest.mock import patch
 
 from hdfsd.base import native
 from hdfsd.base.errors import RemoteFault
+from hdfsd.blocks.columns import table
 from hdfsd.blocks.repair import removals
 from hdfsd.sim.drawn_sizes import some_kinds
 from hdfsd.sim.ports.randomness import SimDice
@@ -38,6 +39,7 @@ def run_seed(seed: int) -> None:
     with (
         patch.object(native, "AVAILABLE", native.AVAILABLE and not is_plain),
         guarded_rows() if is_plain else nullcontext(),
+        patch.object(table, "_KEYS_MAX", dice.pick((1, table._KEYS_MAX))),
         patch.object(
             removals, "REMEMBERED_MOVES_MAX", dice.pick((1, removals.REMEMBERED_MOVES_MAX))
         ),

@@ -210,6 +210,11 @@ class Writer:
             update.newNodes.append(node.registration.datanodeID if node else hdfs.DatanodeIDProto())
             update.storageIDs.append(self._disk_at(at) if node else "")
         yield from self._pause()
+        if self._dice.chance(0.25):
+            # The DataNodes then report deletions with a stamp that no edit gives to the block.
+            self._change(self._block, self._dice.pick((ReplicaState.RBW, ReplicaState.FINALIZED)))
+            yield from self._ask("delete", pb.DeleteRequestProto(src=self._path))
+            raise _Died
         yield from self._ask("updatePipeline", update)
 
     def _disk_at(self, position: int) -> str:
