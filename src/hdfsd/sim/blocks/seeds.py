@@ -27,6 +27,8 @@ import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
+from hdfsd.blocks.manager_parts.lifecycle import DROPPED_DELETIONS_MS
+from hdfsd.blocks.repair.removals import WRITER_GRACE_MS
 from hdfsd.erasure.layout import Layout
 from hdfsd.sim.blocks import suspicion_checks
 from hdfsd.sim.blocks.backlog import BACKLOG, BacklogRun
@@ -58,8 +60,9 @@ from hdfsd.sim.ports.world import Process, SimWorld
 from hdfsd.sim.seed_result import Scenario, SeedResult, Watch, run_scenario
 from hdfsd.sim.unusual_numbers import unusual_numbers
 
-LIVENESS_S = 90
-"""Virtual time within which a repaired cluster must have finished its work."""
+LIVENESS_S = (DROPPED_DELETIONS_MS + WRITER_GRACE_MS) // 1000 + 30
+"""Virtual time within which a repaired cluster must have finished its work. After a failover, an
+unfinished replica of a deleted block may go through both of these waits, one after the other."""
 CHECK_S = 0.1
 PROBES_CHANCE = 0.3
 """The share of seeds whose clients leave silent DataNodes and NameNodes before their time-outs."""
