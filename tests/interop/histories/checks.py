@@ -75,8 +75,9 @@ class _Check:
             namenode = started(self.history, self.start)
             if namenode.repairs:
                 self.verdict.notes.add(f"the loader repaired {self.start}")
-            shown = namenode.dump()
-            self._compare(shown, self.history.restarted[self.start], self.start)
+            shown, theirs = namenode.dump(), self.history.restarted[self.start]
+            unlisted = {path for path, entry in theirs.items() if "unlisted" in entry}
+            self._compare(namenode.dump(unlisted) if unlisted else shown, theirs, self.start)
             self._check_kept_blocks(namenode)
             self._check_leaks(namenode, shown)
             if deletes:

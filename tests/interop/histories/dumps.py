@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+from collections.abc import Container
 from typing import Any
 
 from hdfsd.namespace.checks.permission import Principal
@@ -31,7 +32,9 @@ def block_ids(dump: Dump) -> set[int]:
     return {block[0] for entry in dump.values() for block in entry.get("blocks", ())}
 
 
-def dump_of(ns: Namespace) -> Dump:
+def dump_of(ns: Namespace, unlisted: Container[str] = ()) -> Dump:
+    """Takes each status from a listing, but asks for the `unlisted` paths by name, as the dump of
+    Hadoop does. In a snapshot, the two calls can give different storage policies."""
     dump: Dump = {}
     waiting = [""]
     for directory in waiting:
@@ -40,7 +43,9 @@ def dump_of(ns: Namespace) -> Dump:
         for status, row in zip(listing.statuses, listing.rows, strict=True):
             path = f"{directory}/{status.path.decode()}"
             assert path not in dump, f"{path} is listed twice"
-            entry = dump[path] = _entry(ns, path, status, row)
+            shown = query.file_status(ns, None, path, follow=False) if path in unlisted else status
+            assert shown is not None, f"{path} is listed, but does not exist"
+            entry = dump[path] = _entry(ns, path, shown, row)
             if status.fileType == Status.IS_DIR:
                 waiting.append(path)
             if "snapshottable" in entry:

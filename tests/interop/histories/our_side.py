@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
@@ -66,9 +67,9 @@ class OurNameNode:
         header = ImageHeader(self._header.namespace_id, self.state.applied_txid)
         return b"".join(save(self.state.namespace, header))
 
-    def dump(self) -> Dump:
+    def dump(self, unlisted: Container[str] = ()) -> Dump:
         """Returns the files with the stamps that readers get, which come from the block map."""
-        dump, blocks = dump_of(self.state.namespace), self.state.blocks.blocks
+        dump, blocks = dump_of(self.state.namespace, unlisted), self.state.blocks.blocks
         for path, entry in dump.items():
             for block in entry.get("blocks", ()):
                 row = blocks.row(block[0])

@@ -37,6 +37,20 @@ def test_the_first_seeds(oracle: Oracle) -> None:
         assert check(oracle.record(oracle.root / f"first{seed}", seed), oracle).faults == [], seed
 
 
+def test_an_unlisted_file_has_the_policy_of_its_present_place(oracle: Oracle) -> None:
+    steps = [
+        *("mkdirs /a/d", "mkdirs /warm", "setPolicy /warm WARM", "create /p 700"),
+        *("allowSnapshot /a", "createSnapshot /a s1", "mkdirs /c/p", "renameOld /a/d /c/p"),
+        *("renameOld /p /c/p/d", "rename /c/p/d/p /p", "rename /c/p /warm/p"),
+    ]
+    history = oracle.record(oracle.root / "unlisted", 1, steps)
+    path = "/a/.snapshot/s1/d/p"
+    theirs = history.restarted["image"][path]
+    assert (theirs["unlisted"], theirs["policy"]) == (True, 0)
+    assert started(history, "image").dump()[path]["policy"] == 5
+    assert check(history, oracle).faults == []
+
+
 @pytest.mark.soak
 def test_consecutive_seeds(oracle: Oracle, histories: list[History]) -> None:
     verdicts = {history.seed: check(history, oracle) for history in histories}
