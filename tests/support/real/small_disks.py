@@ -11,6 +11,9 @@ import os
 import shutil
 import subprocess
 import tempfile
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Self
 
@@ -28,6 +31,7 @@ class SmallDisk:
         path.mkdir(parents=True, exist_ok=True)
         self.path, self._size_bytes = path.resolve(), size_bytes
         self._is_away = False
+        self._filling = ExitStack()
         self._image = self._new_image(self.path)
         clear(self.path)
         self.mount()
@@ -36,6 +40,7 @@ class SmallDisk:
         return self
 
     def __exit__(self, *_: object) -> None:
+        self._filling.close()
         self.unmount()
         self._image.unlink()
 
@@ -86,9 +91,22 @@ class SmallDisk:
         self.mount()
 
     def fill(self) -> None:
-        """Takes all free space, until `free`."""
+        """Takes all free space until `free`, also the space that a daemon frees in the meantime.
+        Otherwise a NameNode could store each new image in the space of a purged one."""
         assert is_mounted(self.path)
         _run("sync", "--file-system", self.path)
+        self._take_free_space()
+        is_over = threading.Event()
+
+        def keep_full() -> None:
+            while not is_over.wait(0.05):
+                self._take_free_space()
+
+        pool = self._filling.enter_context(ThreadPoolExecutor(1))
+        self._filling.callback(pool.submit(keep_full).result)
+        self._filling.callback(is_over.set)
+
+    def _take_free_space(self) -> None:
         with open(self.path / "filler", "ab") as filler:
             step = self._size_bytes
             while step >= SECTOR_BYTES:
@@ -100,6 +118,7 @@ class SmallDisk:
                     step //= 2
 
     def free(self) -> None:
+        self._filling.close()
         (self.path / "filler").unlink()
         _run("sync", "--file-system", self.path)
 
