@@ -81,6 +81,11 @@ class NameDirectory(Part):
         disk = self.spare.disk
         return {"mount": disk.mount, "repair the disk": disk.repair, "free space": disk.free}
 
+    def end_state(self) -> None:
+        """Waits for another checkpoint, because the last failover may have interrupted a purge and
+        left an old image in only one of the directories."""
+        self.wait_for_checkpoint("nn1")
+
     def is_whole(self) -> bool:
         """Returns whether the directory is in use, and has the same files as the other one."""
         statuses = json.loads(bean(self.cluster, "nn1", INFO)["NameDirStatuses"])
