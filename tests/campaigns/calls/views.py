@@ -51,10 +51,22 @@ def view_of(ns: Namespace, top: int, snapshot_id: int) -> View:
             ns.mtimes[state],
             ns.atimes[state] * is_file,  # Images have no access times of directories.
             ns.layouts[ns.layout_of[state]] if is_file else None,
-            tuple((one.block_id, one.num_bytes) for one in ns.blocks.of(state)) if is_file else (),
+            _blocks(ns, state, snapshot_id) if is_file else (),
         )
         stack += [(path + b"/" + ns.names[one], one) for one in ns.children.rows.get(state, ())]
     return found
+
+
+def _blocks(ns: Namespace, state: int, snapshot_id: int) -> tuple[tuple[int, int], ...]:
+    """Leaves out of a snapshot the bytes that a truncation is cutting off. Without
+    `capture.openfiles`, the snapshot shares them until the file is copied. If the file's directory
+    is deleted, the cleanup makes that copy."""
+    blocks = [(one.block_id, one.num_bytes) for one in ns.blocks.of(state)]
+    is_shared = snapshot_id != CURRENT and not ns.limits.capture_open_files
+    recovery = ns.open_files[state].recovery if is_shared and state in ns.open_files else None
+    if blocks and recovery is not None and recovery.truncate_to is not None:
+        blocks[-1] = blocks[-1][0], recovery.truncate_to
+    return tuple(blocks)
 
 
 def require_equal(what: str, found: View, expected: View) -> None:
