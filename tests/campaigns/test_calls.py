@@ -24,6 +24,10 @@ def test_seeds_hold() -> None:
         run.run_seed("calls", seed)
 
 
+def test_a_snapshot_may_share_a_truncating_file_of_a_deleted_directory() -> None:
+    run.run_seed("calls", 973374026)
+
+
 def _result_of(seed: int) -> Any:
     return SimpleNamespace(failure=run.failure_of("calls", seed))
 
