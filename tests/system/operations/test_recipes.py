@@ -134,6 +134,9 @@ rows = pyarrow.table({"year": [2025], "total": [3]})
 catalog.create_table("shop.sales", rows.schema, "hdfs://hdfsd/sales").append(rows)
 END"""
 """Writes a table in place of Spark. tests/apps/test_spark.py runs the same recipe with Spark."""
+UNEVEN_VOLUMES = """head -c 64M /dev/zero | hdfsd dfs -put - /uneven
+until hdfsd dfsadmin -report | grep -E '^DFS Used: [0-9]+ .64[.]'; do sleep 0.2; done"""
+"""Puts a block on one volume and waits for a heartbeat, because a plan uses the reported usage."""
 SECURE = ("--secure", *SMALL)
 RECIPES = (
     Recipe(
@@ -214,7 +217,7 @@ RECIPES = (
         sections=("The disk balancer",),
         cluster=("--volumes=2", "-Ddfs.disk.balancer.plan.threshold.percent=0.000001", *SMALL),
         names=lambda cluster: {"dn7:9867": cluster.address("dn1"), "dn7": "127.0.0.1"},
-        given="head -c 64M /dev/zero | hdfsd dfs -put - /uneven",
+        given=UNEVEN_VOLUMES,
         prints="PLAN_(DONE|UNDER_PROGRESS)",
     ),
     Recipe(page="operators/caching", prints="reports +2 .* /reports/daily"),
