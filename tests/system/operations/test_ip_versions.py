@@ -61,7 +61,9 @@ def test_a_datanode_is_announced_where_it_listens(
 
     def live() -> list[str]:
         answer = fetch("/jmx?qry=Hadoop:service=NameNode,name=NameNodeInfo")
-        nodes = json.loads(json.loads(answer)["beans"][0]["LiveNodes"]) if answer else {}
+        # A NameNode has no beans while it loads its image.
+        beans = json.loads(answer)["beans"] if answer else []
+        nodes = json.loads(beans[0]["LiveNodes"]) if beans else {}
         return [node["xferaddr"] for node in nodes.values() if node["capacity"]]
 
     site.wait_for_listener("datanode", ":9866")
