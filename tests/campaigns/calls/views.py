@@ -58,9 +58,10 @@ def view_of(ns: Namespace, top: int, snapshot_id: int) -> View:
 
 
 def _blocks(ns: Namespace, state: int, snapshot_id: int) -> tuple[tuple[int, int], ...]:
-    """Leaves out of a snapshot the bytes that a truncation is cutting off. Without
-    `capture.openfiles`, the snapshot shares them until the file is copied. If the file's directory
-    is deleted, the cleanup makes that copy."""
+    """Returns the id and length of each block. A snapshot's view omits the bytes that a pending
+    truncation will cut off. Without `capture.openfiles`, the snapshot shares those bytes only until
+    the NameNode gives it its own version of the file, for example when it cleans up after the
+    deletion of the file's directory."""
     blocks = [(one.block_id, one.num_bytes) for one in ns.blocks.of(state)]
     is_shared = snapshot_id != CURRENT and not ns.limits.capture_open_files
     recovery = ns.open_files[state].recovery if is_shared and state in ns.open_files else None
