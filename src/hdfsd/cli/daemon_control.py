@@ -85,9 +85,9 @@ def script_variables(conf_dir: str | None) -> dict[str, str]:
 
 
 def _variables_of(script: Path) -> dict[str, str]:
-    """Runs hadoop-env.sh, where sites set the directories of pid files and logs. Bash would take
-    the line ends and the byte order mark of an editor on Windows for text, so it gets such a file
-    without them on its standard input, unless the script asks for its own path."""
+    """Runs hadoop-env.sh, where sites set the directories of pid files and logs. Bash does not
+    understand CRLF line ends or a byte order mark. A script with either is cleaned and passed on
+    standard input, unless it needs its own path through `BASH_SOURCE`."""
     content = script.read_bytes()
     plain = content.removeprefix(codecs.BOM_UTF8).replace(b"\r\n", b"\n")
     runs_in_place = plain == content or b"BASH_SOURCE" in content

@@ -127,8 +127,9 @@ def _own_ips(host: str) -> list[str]:
 
 
 def _only_family(settings: DataNodeSettings) -> int | None:
-    """Returns the version of IP of the data port, unless it has both. A NameNode announces a
-    DataNode under the address from which it calls, so those calls must use that version."""
+    """Returns the address family of the data port, or None if the port has both families or
+    `use_hostname` is set. A NameNode announces a DataNode under the address from which that
+    DataNode calls, so the calls must use this family."""
     families = set(map(family_of, _own_ips(settings.data.host)))
     return families.pop() if len(families) == 1 and not settings.transfer.use_hostname else None
 

@@ -1,12 +1,14 @@
 """Driver. Runs one seed of a cluster whose name service is slow, or has left old addresses in use.
 
-The cluster, its clients and its checks are those of sim.cluster_seeds, and fencing kills. Each seed
-has one of two stories, in which the controller of the active NameNode is killed again and again:
+The cluster, its clients and its checks are those of sim.cluster_seeds. The fencing method kills the
+NameNode. Each seed has one of two stories, in which the controller of the active NameNode is killed
+again and again:
 
 - the first look-up of a name takes longer than the limit for connecting. The NameNodes are healthy,
   so none may be fenced by force (F10);
-- a machine gets no answers, and its last good address of a NameNode or JournalNode belongs to
-  another one. Fencing must not take that daemon's answer for the right one (F2).
+- a machine gets no answers from DNS, and the address that it remembers for a NameNode or
+  JournalNode now belongs to a different daemon. Fencing must not take that daemon's answer for the
+  answer of the intended one (F2).
 """
 
 from __future__ import annotations

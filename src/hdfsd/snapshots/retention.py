@@ -33,8 +33,9 @@ def expired(policy: Policy, names: Iterable[str]) -> list[str]:
     """Returns the snapshots to delete, oldest first. Only those that a policy has named expire."""
     taken = sorted(scheduled_among(names), reverse=True)
     kept = taken
-    # Deleting snapshots can remove the sign of a jump, after which more of them expire. The loop
-    # finds those at once, so that a second machine has nothing more to delete.
+    # Deleting snapshots can remove the evidence that the clock has jumped, and then more of them
+    # expire. The loop finds those too, so that another machine that applies the same policy finds
+    # nothing more to delete.
     while (fewer := _kept(policy, kept)) != kept:
         kept = fewer
     return [one.name for one in sorted(set(taken) - set(kept))]

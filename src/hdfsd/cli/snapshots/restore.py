@@ -88,7 +88,7 @@ def run(clients: Clients, options: argparse.Namespace) -> int:
             restore.run(report, overwrite=options.overwrite, dry_run=options.dry_run)
     except BaseException as error:
         if report.events and not options.dry_run:
-            # Without the name, a later run might choose a snapshot of this partial result.
+            # Without --at, a later run might choose a newer snapshot that has this partial result.
             again = f" Repeat the command with --at={shlex.quote(snapshot.name)} to continue."
             _say(f"Unfinished: {report.counts()}.{'' if isinstance(error, Expired) else again}")
         raise

@@ -22,7 +22,7 @@ JAVA_CLIENT_VERSIONS = "jdk.tls.client.protocols"
 JAVA_HTTPS_VERSIONS = "https.protocols"
 JAVA_SERVER_VERSIONS = "jdk.tls.server.protocols"
 RELOAD_MS = 1000
-"""The time between two looks at stores for which no key sets it."""
+"""The interval at which key stores and trust stores are checked, if no setting gives one."""
 SecretOf = Callable[[Configuration, str], str]
 """A function that reads a key whose value may be in a credential provider. It returns "" if the key
 is unset."""

@@ -417,7 +417,8 @@ class Actor:
         self._take_commands(answer.cmds)
         if self._repairs is not None:
             self._repairs.answered(answer)
-        # The next heartbeat may be due already, and must count the copies of this reply (P18).
+        # The next heartbeat may be due already, and must count the transfers of replicas that this
+        # reply has ordered (P18).
         await self._commands.join()
 
     def _take_commands(self, commands: Sequence[datanode.DatanodeCommandProto]) -> None:

@@ -22,7 +22,8 @@ V = TypeVar("V")
 
 
 class GroupCache(Generic[V]):
-    """A caller awaits what `look_up` returns, and then reads `answers` without waiting."""
+    """A cache of users' groups. A caller first calls `look_up` and awaits the result unless it is
+    None. The caller can then read `answers` without waiting."""
 
     def __init__(
         self,
