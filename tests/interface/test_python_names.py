@@ -35,6 +35,21 @@ def test_every_module_is_there_with_its_functions_and_classes(release: int) -> N
     assert sorted(lost) == []
 
 
+@pytest.mark.parametrize(
+    ("module", "name", "value"),
+    [
+        ("client.direct_lookups", "LOOKUPS", ("getFileInfo", "getListing", "getBlockLocations")),
+        ("client.direct_lookups", "CALLS_MIN", 8),
+        ("client.direct_lookups", "PATIENCE_S", 0.25),
+        ("client.direct_lookups", "REST_S", 10.0),
+        ("client.direct_lookups", "RECEIVE_BYTES", 65536),
+        ("doctor.security_rules", "NAMES_MAX", 5),
+    ],
+)
+def test_a_former_constant_keeps_its_value(module: str, name: str, value: object) -> None:
+    assert getattr(import_module(f"hdfsd.{module}"), name) == value
+
+
 def test_a_former_name_is_the_same_module() -> None:
     former = import_module("hdfsd.base.config")
     assert former is import_module("hdfsd.config.configuration")

@@ -4,6 +4,12 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple
 
+LOOKUPS = ("getFileInfo", "getListing", "getBlockLocations")
+CALLS_MIN = 8
+PATIENCE_S = 0.25
+REST_S = 10.0
+RECEIVE_BYTES = 1 << 16
+
 
 class Detached(NamedTuple):
     address: Any
