@@ -82,7 +82,8 @@ def test_five_journalnodes_stay_five(site: NamedSite) -> None:
     site.start_namenode(2)
     assert "leads to no address" in site.activate(2).stderr
     site.resolve(*journal(3, 4, 5))
-    assert site.activate(2).returncode == 0
+    # The NameNode keeps the answer "no address" for a second.
+    site.processes.wait_for("the takeover", lambda: site.activate(2).returncode == 0)
     site.must("dfs", "-ls", "/acknowledged")
     assert sorted(site.must("getconf", "-journalNodes").split()) == [
         f"127.0.2.{n}" for n in (3, 4, 5)
