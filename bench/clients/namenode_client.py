@@ -125,7 +125,8 @@ class Connection(asyncio.Protocol):
             address.port,
             local_addr=(source, 0) if source else None,
         )
-        _, connection = await asyncio.wait_for(connecting, CONNECT_S)
+        async with asyncio.timeout(CONNECT_S):
+            _, connection = await connecting
         return connection
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -154,7 +155,9 @@ class Connection(asyncio.Protocol):
         waiting = asyncio.get_running_loop().create_future()
         self._pending[call_id] = waiting
         self._transport.write(self._requests.call(call_id, method, request.SerializeToString()))
-        answer = await asyncio.wait_for(waiting, seconds)
+        # In Python 3.11, `wait_for` loses a cancellation that arrives together with the answer.
+        async with asyncio.timeout(seconds):
+            answer = await waiting
         return answer.message(method)
 
     def close(self) -> None:
