@@ -159,7 +159,8 @@ class Tickler:
             while not writer.is_closing():
                 data = tickles.encode(self._own)
                 writer.write(len(data).to_bytes(4, "big") + data)
-                await asyncio.wait_for(writer.drain(), SILENCE_S)
+                async with asyncio.timeout(SILENCE_S):
+                    await writer.drain()
                 await asyncio.sleep(PERIOD_S)
 
     async def _is_peer(self, ip: str) -> bool:
@@ -171,10 +172,10 @@ class Tickler:
         while True:
             try:
                 ip = (await resolver.locate(peer)).ips[0]
-                opening = asyncio.open_connection(
-                    ip, self._port, family=socket.AF_INET, local_addr=(self._host, 0)
-                )
-                reader, writer = await asyncio.wait_for(opening, SILENCE_S)
+                async with asyncio.timeout(SILENCE_S):
+                    reader, writer = await asyncio.open_connection(
+                        ip, self._port, family=socket.AF_INET, local_addr=(self._host, 0)
+                    )
                 with closing(writer):
                     self._tickles.reported(peer, await _next_list(reader))
                     log.info("following the tickler on %s", peer)
