@@ -24,6 +24,10 @@ def test_seeds_pass() -> None:
     assert not [failure for seed in seeds if (failure := failure_of("replicas", seed))]
 
 
+def test_the_slowest_search_for_misplaced_blocks_gets_its_time() -> None:
+    assert not failure_of("replicas", 438957809)
+
+
 def _result_of(seed: int) -> Any:
     return SimpleNamespace(failure=failure_of("replicas", seed))
 

@@ -25,7 +25,7 @@ def come_to_rest(cluster: Cluster) -> Truth:
     """Returns the blocks that must exist. Raises AssertionError if something stays wrong."""
     _end_faults(cluster)
     cluster.tick(HEARTBEAT_MS, OFF)  # The faults are repaired in this tick.
-    for number in range(1, TICKS_MAX + 1):
+    for number in range(1, TICKS_MAX + _rescan_ticks(cluster.leader) + 1):
         cluster.tick(HEARTBEAT_MS, OFF)
         if number % 4 == 0 and cluster.leader.state.is_active:
             _help(cluster)
@@ -36,6 +36,13 @@ def come_to_rest(cluster: Cluster) -> Truth:
             if not (problem := next(_differences(cluster, truth), "")):
                 return truth
     raise AssertionError(problem)
+
+
+def _rescan_ticks(namenode: NameNode) -> int:
+    """Returns how long the search for misplaced blocks takes. With the smallest sizes, it visits
+    only one row of the table in each tick."""
+    sizes, rows = namenode.blocks.blocks.sizes, len(namenode.blocks.redundancy.table.columns.states)
+    return rows // (sizes.skimmed_blocks_step * sizes.rescan_steps)
 
 
 def _end_faults(cluster: Cluster) -> None:
