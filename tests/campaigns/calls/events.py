@@ -170,6 +170,23 @@ async def _count_a_deleted_tree(cluster: Cluster) -> None:
         cluster.active.clean_up()
 
 
+async def delete_counted_trees(cluster: Cluster) -> None:
+    """Deletes a tree of a snapshot in each pause of a summary, which then meets directories whose
+    children still await their deletion. Random events do that too rarely."""
+    root, _ = cluster.requests.paths.snapshot_root()
+    tops = [joined(root, f"counted{number}") for number in range(16)]
+    for top in tops:
+        await cluster.call("mkdirs", "hdfs", src=f"{top}/d/d", createParent=True)
+    await cluster.call("createSnapshot", "hdfs", snapshotRoot=root, snapshotName="counted")
+    await cluster.call("delete", "hdfs", src=tops.pop(), recursive=True)
+    request = cluster.requests.make("getContentSummary", path=root)
+    reply = (await cluster.read("getContentSummary", request, "hdfs")).reply
+    while tops and not reply.done():
+        await cluster.call("delete", "hdfs", src=tops.pop(), recursive=True)
+        for _ in range(cluster.dice.below(8)):
+            await asyncio.sleep(0)
+
+
 async def _send_odd_requests(cluster: Cluster) -> None:
     """Makes several calls of any methods, most of which have a value that is refused."""
     usual, cluster.oddness = cluster.oddness, 0.4

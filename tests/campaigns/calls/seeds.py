@@ -26,7 +26,7 @@ from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.ports.world import SimWorld
 from hdfsd.wire.messages import acl
 from tests.campaigns.calls.cluster import Cluster
-from tests.campaigns.calls.events import draw_events
+from tests.campaigns.calls.events import delete_counted_trees, draw_events
 from tests.campaigns.calls.guarded_columns import guarded_views
 from tests.campaigns.calls.namenode import Journal, Site
 from tests.campaigns.calls.writers import fill_a_directory
@@ -113,6 +113,7 @@ async def _play(dice: SimDice) -> None:
             await cluster.advance()
             if dice.chance(0.1):
                 cluster.check()
+        await delete_counted_trees(cluster)
         await cluster.finish()
 
 
