@@ -22,6 +22,7 @@ from hdfsd.datanode.replicas.volume_health import VolumeFailure
 from hdfsd.datanode.transfer.limits import Limits
 from hdfsd.datanode.transfer.peers import Peers
 from hdfsd.datanode.transfer.stream import ReplicaStream
+from hdfsd.datanode.volumes.open_replicas import OpenReplica
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.security.tokens.block_keys import DataNodeKeys
@@ -136,6 +137,11 @@ class Node:
 
     def files(self, pattern: str) -> list[Path]:
         return sorted(self.root.glob(f"volume*/current/BP-*/{pattern}"))
+
+    def opened(self, wanted: Block) -> OpenReplica | None:
+        """Returns a replica that is being written. The look-up needs the lock of the replicas."""
+        with self.store._replicas.lock:
+            return self.store.open_replicas.get(wanted.block_id)
 
     def connect(self) -> ReplicaStream:
         """Opens a connection; `stop` closes it unless the test did."""

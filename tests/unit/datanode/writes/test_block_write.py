@@ -39,13 +39,13 @@ def transfer(lab: Any, node: Any, block: Block, data: bytes, stage: Stage) -> No
 def test_the_old_replica_stays_until_the_copy_is_complete(lab: Any) -> None:
     node, block = lab.start(), lab.block()
     leave_behind(lab, node, block, DATA[:700])
-    broken, opened = lab.Writing([node], block, stage=Stage.TRANSFER_RBW), node.store.open_replicas
+    broken = lab.Writing([node], block, stage=Stage.TRANSFER_RBW)
     with closing(broken.stream):
         broken.send(0, DATA[:100])
-        wait_for("the copy", lambda: (one := opened.get(block.block_id)) and one.replica.on_disk)
+        wait_for("the copy", lambda: (one := node.opened(block)) and one.replica.on_disk)
         during = lab.read(node, block, 0, 700)
         assert (during.data, during.crcs) == (DATA[:700], broken.checksum.crcs(DATA[:700]))
-    wait_for("the copy's end", lambda: not opened.writers())
+    wait_for("the copy's end", lambda: not node.store.open_replicas.writers())
     assert lab.read(node, block, 0, 700).data == DATA[:700]
     transfer(lab, node, block, DATA, Stage.TRANSFER_RBW)
     assert lab.read(node, block, 0, len(DATA)).data == DATA

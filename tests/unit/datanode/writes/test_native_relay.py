@@ -179,7 +179,7 @@ def test_a_run_drops_written_pages_on_request(
     node, piece = lab.start(timeout_ms=600_000, drops_written_pages=drops), 256 << 10
     monkeypatch.setattr(native_relay, "RUN_MS_MAX", 60_000)
     writing = lab.Writing([node], lab.block())
-    files = node.store.open_replicas.get(lab.block().block_id).files
+    files = node.opened(lab.block()).files
     for at in range(0, WRITEBACK_BYTES, piece):
         if at == WRITEBACK_BYTES // 2:
             os.fdatasync(files.data)  # Only pages that have reached the disk can be dropped.
@@ -200,7 +200,7 @@ def test_a_failed_write_of_a_run_is_refused_and_reported(
     writing = lab.Writing(nodes, lab.block())
     writing.send(0, DATA[:512])
     assert writing.ack() == (0, [0, 0])
-    files = nodes[1].store.open_replicas.get(lab.block().block_id).files
+    files = nodes[1].opened(lab.block()).files
     with open(files.path, "rb") as read_only:
         os.dup2(read_only.fileno(), files.meta)
     writing.send(512, DATA[512:1024])

@@ -48,7 +48,7 @@ def synced_log(lab: Any, nodes: list[Any], patch: pytest.MonkeyPatch) -> Any:
 
 
 def files_of(lab: Any, node: Any) -> Any:
-    return node.store.open_replicas.get(lab.block().block_id).files
+    return node.opened(lab.block()).files
 
 
 def fail_syncs(descriptor: int) -> None:

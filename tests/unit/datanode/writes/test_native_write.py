@@ -97,7 +97,7 @@ class Scene:
 
     @property
     def opened(self) -> Any:
-        return self.node.store.open_replicas.get(self.block.block_id)
+        return self.node.opened(self.block)
 
     def send(self, data: bytes) -> None:
         self.client.send(data)
