@@ -125,10 +125,14 @@ async def _missing_at(client: RpcClient, datanodes: int, *, explains: bool) -> s
     if safe.result:
         reason = await _reason_for_safe_mode(client) if explains else ""
         return "the active NameNode is in safe mode" + (reason and f" ({reason})")
-    report = client_namenode.GetDatanodeReportRequestProto(type="LIVE")
-    live = await client.call("getDatanodeReport", report, deadline_ms=CALL_MS)
-    if len(live.di) < datanodes:
-        return f"{len(live.di)} of {datanodes} DataNodes have registered"
+    request = client_namenode.GetDatanodeStorageReportRequestProto(type="LIVE")
+    reply = await client.call("getDatanodeStorageReport", request, deadline_ms=CALL_MS)
+    live = reply.datanodeStorageReports
+    if len(live) < datanodes:
+        return f"{len(live)} of {datanodes} DataNodes have registered"
+    # A registration names no volumes, so a DataNode gets no blocks before its first heartbeat.
+    if (usable := sum(1 for node in live if node.storageReports)) < datanodes:
+        return f"{usable} of {datanodes} DataNodes have reported their volumes"
     return None
 
 

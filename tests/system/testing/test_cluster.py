@@ -5,14 +5,16 @@ from __future__ import annotations
 import asyncio
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
 
 import pytest
 
-from hdfsd.minicluster.cluster import load
+from hdfsd.minicluster.cluster import load, why_not_writable
 from hdfsd.testing import Cluster, ClusterError
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mini_cluster import PATIENT
+from tests.support.waiting import wait_for
 from tests.system.witnesses import processes_in
 
 pytestmark = pytest.mark.system
@@ -127,3 +129,23 @@ def test_a_cluster_that_cannot_start_says_why(
     with pytest.raises(ClusterError, match=reason), Cluster(directory=tmp_path, **arguments):
         pass
     assert processes_in(tmp_path) == {}
+
+
+def test_a_cluster_is_not_writable_before_the_first_heartbeat() -> None:
+    with Cluster(journalnodes=1, datanodes=1, faults=True, settings=PATIENT) as cluster:
+        cluster.datanodes[0].stop()
+        faults = []
+        for namenode in cluster.namenodes:
+            # A NameNode knows no volumes after its restart, and the fault keeps it that way.
+            namenode.kill()
+            namenode.start()
+            faults.append(namenode.fail_calls("sendHeartbeat", count=10**6))
+        cluster.datanodes[0].start()
+        obstacle = partial(why_not_writable, str(cluster.directory))
+        expected = "0 of 1 DataNodes have reported their volumes"
+        wait_for("the registration", lambda: obstacle() == expected)
+        for fault in faults:
+            fault.heal()
+        wait_for("a heartbeat", lambda: obstacle() is None)
+        cluster.fs.pipe_file("/a", b"hello")
+        assert cluster.fs.cat_file("/a") == b"hello"
