@@ -16,6 +16,7 @@ from hdfsd.image.load import load
 from hdfsd.namenode.state import discarded_history
 from hdfsd.namespace import ways_back
 from hdfsd.namespace.apply import apply
+from hdfsd.namespace.histories import history_of
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW, Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.sim.ports.randomness import SimDice
@@ -158,6 +159,21 @@ def replay_another_history(cluster: Cluster) -> None:
                 changes[name] = paths.existing()
         with suppress(InvariantBroken):
             apply(ns, replace(op, **changes))
+
+
+def begin_a_history(cluster: Cluster) -> None:
+    """Makes the first edits in a new era of the journal, which a restore may have announced. The
+    NameNodes that replay them must know the same history afterwards."""
+    state, journal = cluster.active.state, cluster.site.journal
+    if cluster.dice.chance(0.5):
+        state.commit([ways_back.WayBack().op], 0)
+    assert discarded_history.has_gone_back(state, era=1)
+    for op in (ops.StartLogSegmentOp(), *discarded_history.begin_branch(state, era=1)):
+        state.applied_txid = journal.append(codec.encode(op, journal.last_txid + 1))
+    discarded_history.skip_ids(state, cluster.site.clock.wall_ms())
+    cluster.follow()
+    assert history_of(cluster.plain.ns) == history_of(state.namespace)
+    assert not discarded_history.has_gone_back(cluster.plain.state, era=1)
 
 
 async def go_back_in_time(cluster: Cluster) -> None:

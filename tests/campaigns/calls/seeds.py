@@ -27,6 +27,7 @@ from hdfsd.sim.ports.world import SimWorld
 from hdfsd.wire.messages import acl
 from tests.campaigns.calls.cluster import Cluster
 from tests.campaigns.calls.events import delete_counted_trees, draw_events
+from tests.campaigns.calls.foreign_edits import begin_a_history
 from tests.campaigns.calls.guarded_columns import guarded_views
 from tests.campaigns.calls.namenode import Journal, Site
 from tests.campaigns.calls.writers import fill_a_directory
@@ -114,6 +115,7 @@ async def _play(dice: SimDice) -> None:
             if dice.chance(0.1):
                 cluster.check()
         await delete_counted_trees(cluster)
+        begin_a_history(cluster)
         await cluster.finish()
 
 
