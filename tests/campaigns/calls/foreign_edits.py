@@ -162,8 +162,9 @@ def replay_another_history(cluster: Cluster) -> None:
 
 
 def begin_a_history(cluster: Cluster) -> None:
-    """Makes the first edits in a new era of the journal, which a restore may have announced. The
-    NameNodes that replay them must know the same history afterwards."""
+    """Logs the edits with which a NameNode marks that its journal was rewound. In half of the
+    seeds, a restore has announced the rewind. A NameNode that replays the edits must then name the
+    same history of edits as the active one."""
     state, journal = cluster.active.state, cluster.site.journal
     if cluster.dice.chance(0.5):
         state.commit([ways_back.WayBack().op], 0)

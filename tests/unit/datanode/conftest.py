@@ -139,7 +139,7 @@ class Node:
         return sorted(self.root.glob(f"volume*/current/BP-*/{pattern}"))
 
     def opened(self, wanted: Block) -> OpenReplica | None:
-        """Returns a replica that is being written. The look-up needs the lock of the replicas."""
+        """Returns the replica that is being written, or None. Takes the lock of the replicas."""
         with self.store._replicas.lock:
             return self.store.open_replicas.get(wanted.block_id)
 
