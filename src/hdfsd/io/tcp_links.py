@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import errno
 import socket
-import struct
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
@@ -16,7 +15,7 @@ from hdfsd.io import resolver
 from hdfsd.transfer.hosts import family_of, place_of
 from hdfsd.transfer.link_renewal import LinkWatch, Probe
 from hdfsd.transfer.stuck_links import LinkState
-from hdfsd.transfer.tcp_state import link_state
+from hdfsd.transfer.tcp_state import discard_at_close, link_state
 
 _KEEPALIVES = (
     (socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1),
@@ -26,7 +25,6 @@ _KEEPALIVES = (
 )
 """A keep-alive each second shows an interruption, and a machine that has restarted answers it with
 a reset. The kernel gives up after a minute."""
-_NO_LINGER = struct.pack("ii", 1, 0)
 
 
 def send_keepalives(sock: socket.socket) -> None:
@@ -63,9 +61,7 @@ class _TcpLink:
         return _start_probe(self._peer, self._source)
 
     def reset(self) -> None:
-        # After an ordinary close, the kernel would still deliver the old requests.
-        with suppress(OSError):
-            self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _NO_LINGER)
+        discard_at_close(self._socket)
         self._transport.abort()
 
 

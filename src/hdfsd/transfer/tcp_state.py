@@ -1,9 +1,10 @@
-"""Adapter. What the kernel knows about the other end of a TCP connection."""
+"""Adapter. What the kernel knows about the other end of a TCP connection, and still sends to it."""
 
 from __future__ import annotations
 
 import struct
-from socket import IPPROTO_TCP
+from contextlib import suppress
+from socket import IPPROTO_TCP, SO_LINGER, SOL_SOCKET, socket
 from typing import Protocol
 
 from hdfsd.transfer.stuck_links import LinkState
@@ -15,6 +16,7 @@ _COUNTERS = struct.Struct("100xI52xI")
 """`tcpi_total_retrans` and `tcpi_data_segs_out`."""
 _LINK = struct.Struct("2xBB48xII")
 """`tcpi_retransmits`, `tcpi_probes`, `tcpi_last_data_recv` and `tcpi_last_ack_recv`."""
+_NO_LINGER = struct.pack("ii", 1, 0)
 RETRANSMITS_MIN = 3
 """So many losses of one segment in a row take at least 1.4 s, and are no longer bad luck."""
 
@@ -57,3 +59,10 @@ def link_state(sock: Socket) -> LinkState | None:
     except (OSError, ValueError, struct.error):
         return None
     return LinkState(retransmits, keepalives, min(no_data_ms, no_ack_ms), no_data_ms)
+
+
+def discard_at_close(sock: socket) -> None:
+    """Makes the socket's close discard the data that has not arrived. After an ordinary close, the
+    kernel goes on sending it, so it could arrive after that of a newer connection."""
+    with suppress(OSError):
+        sock.setsockopt(SOL_SOCKET, SO_LINGER, _NO_LINGER)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import subprocess
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -24,7 +25,7 @@ pytestmark = [
 ]
 
 VICTIM = "m3"
-DATA_PORT = 9866
+DATA_PORT, NAMENODE_PORT = 9866, 8020
 FIRST_PROBE_S = 5
 """The time in which the NameNodes learn that Hadoop's DataNode accepts their probes."""
 SUSPECTED, REPORTED = "is suspected", "the next node of a pipeline"
@@ -96,6 +97,28 @@ def test_streams_continue_with_two_replicas_and_get_the_third_later(
         site.machines.heal()
         site.processes.wait_for("all replicas", lambda: has_three_replicas(site), PATIENCE_S)
         assert not lacks_replicas(site)
+
+
+def connections_to_namenodes(site: InitSite, state: str) -> set[str]:
+    """Returns the local addresses of those of the victim's connections that are in a TCP state."""
+    command = ["ss", "--net", site.machines.network(VICTIM), "-Htn", "state", state]
+    lines = subprocess.check_output([*command, f"dport = {NAMENODE_PORT}"], text=True).splitlines()
+    return {line.split()[2] for line in lines}
+
+
+def test_a_datanode_leaves_no_requests_in_a_connection_that_it_gives_up(tmp_path: Path) -> None:
+    """The kernel would deliver them after the outage, when the NameNodes have newer reports."""
+    with InitSite(tmp_path) as site:
+        site.until_whole()
+        old = connections_to_namenodes(site, "established")
+        assert len(old) >= len(NAMENODES)
+        site.machines.cut(VICTIM, *NAMENODES, port=NAMENODE_PORT)
+        site.processes.wait_for(
+            "the end of the connections",
+            lambda: not old & connections_to_namenodes(site, "established"),
+            PATIENCE_S,
+        )
+        assert not old & connections_to_namenodes(site, "fin-wait-1")
 
 
 def test_a_datanode_whose_link_loses_many_packets_is_suspected(tmp_path: Path) -> None:

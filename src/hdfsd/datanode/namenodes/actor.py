@@ -47,7 +47,7 @@ from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import RpcClient
 from hdfsd.security.tokens.block_keys import DataNodeKeys, no_keys
 from hdfsd.transfer.packet_loss import SAMPLE_S, PacketLoss
-from hdfsd.transfer.tcp_state import is_unacknowledged, sent_segments
+from hdfsd.transfer.tcp_state import discard_at_close, is_unacknowledged, sent_segments
 from hdfsd.wire.messages import Message, datanode, hdfs, hdfs_server
 
 M = TypeVar("M", bound=Message)
@@ -294,6 +294,7 @@ class Actor:
             loss.record(sent_segments(self._client.socket))
             self._client.is_lossy = loss.is_heavy
             if (sock := self._client.socket) and is_unacknowledged(sock, LOST_MACHINE_MS):
+                discard_at_close(sock)  # A late report would undo newer ones at the NameNode.
                 await self._client.disconnect("its machine acknowledges no data")
 
     async def _register(self) -> None:
