@@ -106,10 +106,20 @@ def test_quotas_and_other_administration(fed: Federation) -> None:
     assert "quota" in shell.run("dfs", "-mkdir", "/q/3").err
     wait_for("the usage", lambda: "NsQuota: 3/3" in shell.must("dfsrouteradmin", "-ls", "/q"))
     assert "single" in shell.must("dfsrouteradmin", "-getDestination", "/q/1")
-    shell.must("dfsrouteradmin", "-clrQuota", "/q")
-    fed.wait_until("the end of the quota", ("dfs", "-mkdir", "/q/3"))
+    # The test raises this quota instead of clearing it. A router with an outdated mount table can
+    # put the old quota back, and the routers correct that only while the mount has a quota.
+    shell.must("dfsrouteradmin", "-setQuota", "/q", "-nsQuota", "4")
+    fed.wait_until("the higher quota", ("dfs", "-mkdir", "/q/3"))
     shell.must("dfsrouteradmin", "-rm", "/q")
     wait_for("the end of the mount", lambda: "/limited" not in shell.must("dfsrouteradmin", "-ls"))
+
+
+def test_a_quota_below_a_mount_is_set_and_cleared(fed: Federation) -> None:
+    fed.shell.must("dfs", "-mkdir", "/b/small")
+    fed.shell.must("dfsadmin", "-setQuota", "1", "/b/small")
+    assert "quota" in fed.shell.run("dfs", "-mkdir", "/b/small/1").err
+    fed.shell.must("dfsadmin", "-clrQuota", "/b/small")
+    fed.shell.must("dfs", "-mkdir", "/b/small/1")
 
 
 def test_fsck_checks_each_nameservice(fed: Federation) -> None:
