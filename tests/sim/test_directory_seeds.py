@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.ports.shared_files import Refresh, Step
+from hdfsd.ports.shared_files import Refresh, Rename, Step
 from hdfsd.shared_dir import recovery as directory_recovery
 from hdfsd.shared_dir.writer import DirectoryJournal
 from hdfsd.sim.directory_seeds import FAULTS, DirectoryRun, draw, run_seed
@@ -61,12 +61,23 @@ def lose_what_was_moved_aside(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(directory_recovery, "moved_aside", lambda names, last_txid: [])
 
 
+def move_aside_in_one_step(patch: pytest.MonkeyPatch) -> None:
+    """All recoveries rename to `.empty`, so a rename that hung replaces what another one moved."""
+
+    async def move(current: str, shared: Any, as_writer: Any, empty: Any, token: str) -> None:
+        path = empty.scanner.where
+        await shared.run(Rename(path, f"{path}.empty", replaces=True))
+
+    patch.setattr(directory_recovery, "_move_aside", move)
+
+
 @pytest.mark.parametrize(
     ("plant", "seeds", "found"),
     [
         (acknowledge_without_looking, range(100), r"P1"),
         (trust_what_was_only_read, range(1000), r"P1"),
         (lose_what_was_moved_aside, range(20_000), r"liveness"),
+        (move_aside_in_one_step, range(188_597_000, 188_617_000), r"liveness"),
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )

@@ -35,6 +35,7 @@ from hdfsd.shared_dir.segments import (
     left_over,
     missing_end,
     moved_aside,
+    moving_name,
     recent_names,
     segments_of,
 )
@@ -68,12 +69,18 @@ class _Unfinished:
 
 
 async def close_unfinished(
-    current: str, shared: SharedFiles, as_writer: AsWriter, clock: Clock, settle_ms: int
+    current: str,
+    shared: SharedFiles,
+    as_writer: AsWriter,
+    clock: Clock,
+    settle_ms: int,
+    token: str = "0",
 ) -> TxId:
     """Gives every open segment its final name; returns the last transaction of the journal.
 
     Tries again while the previous writer renames its segment, or its last work can't be seen yet.
     Raises CorruptData, and changes no segment, if acknowledged transactions remain missing.
+    `token` must differ from that of every other recovery.
     """
     give_up_ms = clock.now_ms() + settle_ms
     while True:
@@ -82,7 +89,10 @@ async def close_unfinished(
             found, last, missing = await _read_unfinished(current, shared, as_writer)
             if missing is None:
                 for unfinished in found:
-                    await _close(current, shared, unfinished)
+                    if unfinished.scanner.last_txid is None:
+                        await _move_aside(current, shared, as_writer, unfinished, token)
+                    else:
+                        await _close(current, shared, unfinished)
                 return last
             if is_over:
                 raise CorruptData(
@@ -121,7 +131,7 @@ async def _read_unfinished(
             last = max(last, unfinished.scanner.last_txid)
             found.append(unfinished)
     # Empty segments are renamed last, because a segment of the same name may hold transactions.
-    found += [u for u in empty if files.parse_segment(u.segment.name) is not None]
+    found += [u for u in empty if files.parse_set_aside(u.segment.name) is None]
     return found, last, missing_end(last, end, seen)
 
 
@@ -145,13 +155,26 @@ async def _scan(
     return _Unfinished(segment, scanner, unsure)
 
 
+async def _move_aside(
+    current: str, shared: SharedFiles, as_writer: AsWriter, empty: _Unfinished, token: str
+) -> None:
+    """Gives a segment without transactions the suffix `.empty` or `.corrupt`."""
+    segment, path = empty.segment, empty.scanner.where
+    if files.parse_segment(segment.name) is not None:
+        # If this rename hangs, it may move a later writer's segment. The check of the writer then
+        # fails, and the next recovery finds that segment under this name.
+        moving = f"{current}/{moving_name(segment.first_txid, token)}"
+        await as_writer(Rename(path, moving, replaces=True))
+        path = moving
+    suffix = "empty" if empty.scanner.layout_version is not None else "corrupt"
+    name = f"{files.inprogress_name(segment.first_txid)}.{suffix}"
+    await shared.run(Rename(path, f"{current}/{name}", replaces=True))
+
+
 async def _close(current: str, shared: SharedFiles, unfinished: _Unfinished) -> None:
     scanner = unfinished.scanner
     path, last = scanner.where, scanner.last_txid
-    if last is None:
-        suffix = "empty" if scanner.layout_version is not None else "corrupt"
-        await shared.run(Rename(path, f"{path}.{suffix}", replaces=True))
-        return
+    assert last is not None
     if scanner.damage is not None:
         log.warning("ignoring incomplete data after the last transaction: %s", scanner.damage)
     # The name gives the end of the segment. The file is not truncated there: another recovery may

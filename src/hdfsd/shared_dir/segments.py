@@ -5,7 +5,9 @@ The directory has Hadoop's files, and others that Hadoop ignores:
 - `hdfsd-writer`: the epoch of the writer and a random token;
 - `committed-txid`: the last transaction that was acknowledged, and the first one of its segment;
 - `VERSION.moved` in place of VERSION after the edits were moved elsewhere: where they are, then the
-  content of VERSION. Hadoop's NameNodes with HA do not start without VERSION.
+  content of VERSION. Hadoop's NameNodes with HA do not start without VERSION;
+- `edits_inprogress_TXID.TOKEN.moving`: an open segment that the recovery with this token is moving
+  aside.
 
 Another machine may see a new name, a new end or a new content later than the others. So a reader
 relies on `committed-txid` for one segment only: under an old name it would read the transactions of
@@ -14,6 +16,7 @@ a writer that was replaced.
 
 from __future__ import annotations
 
+import re
 import struct
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -28,6 +31,7 @@ COMMITTED = "committed-txid"
 MOVED = "VERSION.moved"
 _END = struct.Struct(">qq")
 _OLD_END = struct.Struct(">q")
+_MOVING = re.compile(r"edits_inprogress_(\d+)\.\w+\.moving")
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,19 +109,27 @@ def left_over(names: Iterable[str]) -> list[str]:
     return [s.name for s in segments if s.in_progress and s.first_txid in finalized]
 
 
+def moving_name(first_txid: TxId, token: str) -> str:
+    """Returns the first name that a recovery gives to a segment which it takes for empty. No other
+    recovery uses that name, so a rename that has hung can't replace a segment."""
+    return f"{files.inprogress_name(first_txid)}.{token}.moving"
+
+
 def moved_aside(names: Iterable[str], last_txid: int) -> list[SegmentFile]:
     """Returns the segments after `last_txid` that a recovery took for empty.
 
     If that recovery hung meanwhile, it may have moved a new segment of the same name, with
     acknowledged transactions. They count if there is no other segment that begins like this one:
-    otherwise a writer that was replaced has written them.
+    otherwise a writer that was replaced has written them. Segments with a `moving_name` come first,
+    because only earlier releases can move acknowledged transactions to a name such as `.empty`.
     """
-    found = []
+    moving, aside = [], []
     for name in names:
-        aside = files.parse_set_aside(name)
-        if aside is not None and aside[0] > last_txid:
-            found.append(SegmentFile(aside[0], None, name))
-    return found
+        if match := _MOVING.fullmatch(name):
+            moving.append(SegmentFile(TxId(int(match[1])), None, name))
+        elif parsed := files.parse_set_aside(name):
+            aside.append(SegmentFile(parsed[0], None, name))
+    return [segment for segment in (*moving, *aside) if segment.first_txid > last_txid]
 
 
 def readable(segments: Sequence[SegmentFile], end: DurableEnd) -> list[SegmentInfo]:

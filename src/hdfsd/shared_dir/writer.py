@@ -140,9 +140,15 @@ class DirectoryJournal(DirectoryReader):
             if moved is not None:
                 raise StorageError(refusal_after_move(successor_in(moved)))
             self._check_namespace(version)
-            await self._take_over()
+            token = self._dice.token(16)
+            await self._take_over(token)
             last = await close_unfinished(
-                self._current, self._files, self._as_writer, self._clock, self._settle_ms
+                self._current,
+                self._files,
+                self._as_writer,
+                self._clock,
+                self._settle_ms,
+                token.hex(),
             )
             # The file is replaced, so that late writes from the previous writer's host go to the
             # old file.
@@ -153,12 +159,12 @@ class DirectoryJournal(DirectoryReader):
         self._next_txid = TxId(last + 1)
         return last
 
-    async def _take_over(self) -> None:
+    async def _take_over(self, token: bytes) -> None:
         """Enters this writer in the directory, after which the previous writer can't acknowledge
         anything."""
         (before,) = await self._files.run(Find(self._writer_path))
         self._epoch = Epoch(claimed_epoch(before) + 1)
-        self._claim = claim(self._epoch, self._dice.token(16))
+        self._claim = claim(self._epoch, token)
         # A change of the directory also shows this machine all names in it as they are now.
         await self._as_writer(Replace(self._writer_path, self._claim))
 

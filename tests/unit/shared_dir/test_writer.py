@@ -17,7 +17,7 @@ from hdfsd.cli.inspect.journal_sources import read_directory
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.editlog import segment
 from hdfsd.io.files.shared_steps import StepRunner
-from hdfsd.ports.shared_files import Read, SharedFiles, Step, Write
+from hdfsd.ports.shared_files import Read, Rename, SharedFiles, Step, Write
 from hdfsd.quorum.inspect import Severity, verify
 from hdfsd.shared_dir.segments import COMMITTED, WRITER
 from hdfsd.shared_dir.writer import DirectoryJournal
@@ -312,6 +312,44 @@ def test_an_open_segment_without_transactions_is_moved_aside(
         assert await second.recover() == 5
         assert rig.names() == [CLOSED_1, f"{OPEN_6}.{suffix}"]
         await second.start_segment(TxId(6))
+
+    play(tmp_path, story)
+
+
+class HangingRename(HereFiles):
+    """Times out at a rename, and keeps that step so that the test can carry it out later."""
+
+    hung: Rename
+
+    async def run(self, *steps: Step) -> list[Any]:
+        if isinstance(steps[0], Rename):
+            self.hung = steps[0]
+            raise OSError(errno.ETIMEDOUT, "Connection timed out")
+        return await super().run(*steps)
+
+
+@pytest.mark.parametrize("hung_count", [1, 2])
+def test_renames_that_hung_lose_no_acknowledged_transaction(
+    hung_count: int, tmp_path: Path
+) -> None:
+    async def story(rig: Rig) -> None:
+        await rig.writer()
+        hosts = [HangingRename() for _ in range(hung_count)]
+        for host in hosts:
+            with pytest.raises(QuorumLost, match="timed out"):
+                await rig.journal(files=host).recover()
+        journal = rig.journal()
+        assert await journal.recover() == 0
+        await journal.start_segment(TxId(1))
+        await journal.write(TxId(1), 5, deletions(1, 5))
+        # The first writer's unacknowledged batch, and other writers' new segments, arrive late too.
+        (rig.current / f"{OPEN_1}.empty").write_bytes(segment.header() + deletions(1, 7))
+        for host in hosts:
+            await HereFiles().run(host.hung)
+            (rig.current / OPEN_1).write_bytes(segment.header())
+        assert await rig.journal().recover() == 5
+        assert rig.names() == [CLOSED_1, f"{OPEN_1}.empty"]
+        assert (await rig.journal().edits(TxId(1))).count == 5
 
     play(tmp_path, story)
 
