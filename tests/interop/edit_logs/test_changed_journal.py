@@ -98,20 +98,21 @@ def test_inspection_and_a_lost_disk(changed: ChangingCluster, is_outdated: bool)
         assert (b"is outdated" in done.stderr) == is_outdated
 
     def prepare(name: str) -> tuple[int, str]:
+        """Stops a JournalNode, moves its directory to `changed.root`, and prepares a new one."""
         changed.kill(name)
-        shutil.rmtree(changed.directory(name))
+        shutil.rmtree(changed.root / name, ignore_errors=True)
+        changed.directory(name).rename(changed.root / name)
         conf = str(changed.conf_of(name))
         done = run_hdfsd("--config", conf, "prepare", "journalnode", "--timeout", "30")
         return done.returncode, (done.stdout + done.stderr).decode()
 
     if is_outdated:
         for member in ("jn3", "jn2"):  # The site file names only the second.
-            kept = shutil.copytree(changed.directory(member), changed.root / member)
             code, output = prepare(member)
             assert (code, output.count("\n")) == (1, 1), output
             assert f"{KEY} is outdated" in output
             assert not (changed.directory(member) / NAMESERVICE / "current").exists()
-            shutil.copytree(kept, changed.directory(member), dirs_exist_ok=True)
+            shutil.copytree(changed.root / member, changed.directory(member), dirs_exist_ok=True)
             changed.start(member)
     code, output = prepare("jn0")
     assert (code, "nothing to do" in output) == (0, True), output
