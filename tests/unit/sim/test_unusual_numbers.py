@@ -18,5 +18,7 @@ def test_later_seeds_draw_values_for_keys_that_are_free() -> None:
 
 def test_remembered_seeds_draw_none() -> None:
     table = Path(__file__).parents[2] / "sim/finding_seeds.tsv"
-    seeds = {int(line.rpartition("\t")[2]) for line in table.read_text().splitlines()}
+    # The directory world has no configuration, so its seeds may have any size.
+    lines = [one for one in table.read_text().splitlines() if not one.startswith("test_directory_")]
+    seeds = {int(line.rpartition("\t")[2]) for line in lines}
     assert not any(unusual_numbers((), seed, SimDice(str(seed))) for seed in seeds)
