@@ -41,7 +41,9 @@ def test_the_active_goes_on(hadoop: Hadoop) -> None:
         cluster.start("jn0", "jn1")
         waiting.result()
     assert cluster.processes["nn1"].poll() is None
-    assert "a majority of the JournalNodes is back" in cluster.log("nn1")
+    # The recovery can complete the waiting write before the next segment begins.
+    back = "a majority of the JournalNodes is back"
+    wait_for("the next segment", lambda: back in cluster.log("nn1"))
     # Hadoop's standby also accepts segments that begin because of a restart.
     cluster.activate("nn2")
     listed = cluster.shell.must("dfs", "-ls", "-C", "/")
