@@ -693,15 +693,17 @@ class DataNodeRegistry:
         return not node.stopping and self._has_stopped_within(node, EXCLUSION_MS)
 
     def may_return(self, node: DataNode) -> bool:
-        """Returns whether the node has been quiet so briefly that a writer may wait for it."""
-        is_brief = self.silence_ms(node, self.now_ms) < self._settings.return_ms
-        return node.quiet and is_brief and not self._settings.writers_continue
+        """Returns whether the node has been quiet so briefly that a writer may wait for it. When
+        the network returns, the node's old connection can end before its new one begins, and the
+        writer must wait through that gap too."""
+        return_ms = self._settings.return_ms
+        is_reconnecting = not node.connected and self._was_quiet_within(node, return_ms)
+        is_brief = self.silence_ms(node, self.now_ms) < return_ms
+        return (node.quiet or is_reconnecting) and is_brief and not self._settings.writers_continue
 
     def has_returned(self, node: DataNode) -> bool:
         """Returns whether the node is back from a silence, for which clients may still avoid it."""
-        if node.quiet or node.quiet_ms is None:
-            return False
-        return node.connected and self.now_ms - node.quiet_ms < EXCLUSION_MS
+        return node.connected and not node.quiet and self._was_quiet_within(node, EXCLUSION_MS)
 
     def is_back(self, node: DataNode) -> bool:
         return self.has_restarted(node) or self.has_returned(node)
@@ -709,6 +711,9 @@ class DataNodeRegistry:
     def is_heard(self, node: DataNode) -> bool:
         """Returns whether the node shows signs of life now, even if it is still suspected."""
         return not (node.quiet or self.is_silent(node))
+
+    def _was_quiet_within(self, node: DataNode, time_ms: int) -> bool:
+        return node.quiet_ms is not None and self.now_ms - node.quiet_ms < time_ms
 
     def _has_stopped_within(self, node: DataNode, time_ms: int) -> bool:
         return node.stopped_ms is not None and self.now_ms - node.stopped_ms < time_ms

@@ -129,6 +129,20 @@ def test_a_writer_that_needs_a_replacement_gets_the_datanode_back(worlds, early,
     assert additional() == ([] if continues else [world.storage("a")])
 
 
+@pytest.mark.parametrize("was_silent", [True, False])
+def test_a_writer_waits_while_a_silent_datanode_connects_again(world, was_silent):
+    """A connection that ends without an earlier silence shows that the DataNode has died."""
+    cluster, manager = Watched(world), world.manager
+    manager.heartbeats.connected("uuid-a", cluster.links["a"])
+    cluster.run(2_000, lost="a" if was_silent else "")
+    assert manager.heartbeats.disconnected("uuid-a", cluster.links["a"], world.now_ms)
+    cluster.run(100, silent="a")
+    assert manager.targets.awaits_return(["uuid-a"]) == was_silent
+    cluster.run(60_000, lost="a")
+    world.heartbeat("b")
+    assert not manager.targets.awaits_return(["uuid-a"])
+
+
 @pytest.mark.parametrize(
     ("lossy", "early", "suspects"), [("a", True, "a"), ("ab", True, ""), ("a", False, "")]
 )
