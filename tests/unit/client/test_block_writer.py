@@ -50,3 +50,11 @@ def test_unreachable_datanodes_are_tried_twice() -> None:
             with pytest.raises(IOFault, match="an earlier write has failed"):
                 use()
     assert calls == ["addBlock", "abandonBlock", "addBlock"] * 2
+
+
+def test_the_latest_failure_is_listed_last() -> None:
+    """hdfsd's NameNode takes that DataNode last when it has to choose an excluded one."""
+    datanodes = DataNodes(ClientSettings.from_configuration(Configuration.parse([])).data, "client")
+    for uuid in "abca":
+        datanodes.exclude(hdfs.DatanodeInfoProto(id=hdfs.DatanodeIDProto(datanodeUuid=uuid)))
+    assert [node.id.datanodeUuid for node in datanodes.excluded] == ["b", "c", "a"]
