@@ -363,6 +363,7 @@ class BlockWriter(PipelineWriter):
     def create(self, previous: hdfs.ExtendedBlockProto | None) -> None:
         """Allocates the block that follows `previous`, and connects to its DataNodes; if one does
         not respond, another block is allocated. Raises HdfsdError."""
+        reported: dict[str, list[str]] = {}
         while True:
             self._located = self._calls.add(previous)
             self._targets = self._holders = Targets.of(self._located)
@@ -380,6 +381,18 @@ class BlockWriter(PipelineWriter):
                 self._calls.abandon(self._located.b)
                 if not self._await_credentials(failure):
                     self._exclude(failure)
+                    self._judge_reporter(failure, reported)
+
+    def _judge_reporter(self, failure: PipelineFailed, reported: dict[str, list[str]]) -> None:
+        """Excludes a DataNode that has blamed several neighbours, and one of them twice. Its own
+        link is then the likely fault, and the NameNode has no further neighbour to offer.
+        `reported` collects the neighbours that each DataNode has blamed."""
+        if failure.index:
+            reporter, neighbour = self._holders.nodes[failure.index - 1 : failure.index + 1]
+            blamed = reported.setdefault(reporter.id.datanodeUuid, [])
+            blamed.append(neighbour.id.datanodeUuid)
+            if 1 < len(set(blamed)) < len(blamed):
+                self._avoid(reporter)
 
     def append_to(self, located: hdfs.LocatedBlockProto) -> None:
         """Opens an existing block for append. Raises HdfsdError."""
