@@ -51,7 +51,8 @@ def freeze(site: InitSite, machine: str, _: Wait) -> None:
 
 
 def shut_down(site: InitSite, machine: str, wait: Wait) -> None:
-    """Stops all daemons at once, because their units have no order, and then the network."""
+    """Stops all daemons at once, and then the network. This is harsher than a shutdown by systemd,
+    whose units stop the controller before ZooKeeper."""
     site.stop(SIGTERM, machine)
     lose_power(site, machine, wait)
 
