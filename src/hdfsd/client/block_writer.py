@@ -365,6 +365,7 @@ class BlockWriter(PipelineWriter):
         not respond, another block is allocated. Raises HdfsdError."""
         reported: dict[str, list[str]] = {}
         while True:
+            excluded = self._datanodes.excluded
             self._located = self._calls.add(previous)
             self._targets = self._holders = Targets.of(self._located)
             self._datanodes.probe_again(self._targets.nodes)
@@ -379,9 +380,14 @@ class BlockWriter(PipelineWriter):
                 return
             except PipelineFailed as failure:
                 self._calls.abandon(self._located.b)
-                if not self._await_credentials(failure):
-                    self._exclude(failure)
-                    self._judge_reporter(failure, reported)
+                if self._await_credentials(failure):
+                    continue
+                if self._targets.excluding(excluded).nodes != self._targets.nodes:
+                    # hdfsd's NameNode had too few DataNodes, and picked an excluded one at random.
+                    # Without the older exclusions, it can avoid the one that has just failed.
+                    self._datanodes.forget_failures()
+                self._exclude(failure)
+                self._judge_reporter(failure, reported)
 
     def _judge_reporter(self, failure: PipelineFailed, reported: dict[str, list[str]]) -> None:
         """Excludes a DataNode that has blamed several neighbours, and one of them twice. Its own

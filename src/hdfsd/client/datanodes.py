@@ -220,11 +220,9 @@ class DataNodes:
 
     @property
     def excluded(self) -> list[hdfs.DatanodeInfoProto]:
-        """The DataNodes whose writes have failed, with the latest last, and then the lost ones."""
         since = time.monotonic() - self.settings.exclusion_ms / 1000
         # Another thread may record a failure meanwhile, hence the copy.
-        by_time = sorted(self._failed.copy().values(), key=lambda failure: failure[1])
-        failed = [node for node, failed_s in by_time if failed_s > since]
+        failed = [node for node, failed_s in self._failed.copy().values() if failed_s > since]
         return failed if self._lost is None else failed + self._lost.nodes()
 
     def _is_lost(self, node: hdfs.DatanodeInfoProto) -> bool:

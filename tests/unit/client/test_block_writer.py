@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import socket
+from itertools import permutations
 from typing import Any
 
 import pytest
@@ -53,38 +54,43 @@ def test_unreachable_datanodes_are_tried_twice() -> None:
     assert calls == ["addBlock", "abandonBlock", "addBlock"] * 2
 
 
-def test_the_latest_failure_is_listed_last() -> None:
-    """hdfsd's NameNode takes that DataNode last when it has to choose an excluded one."""
-    datanodes = DataNodes(ClientSettings.from_configuration(Configuration.parse([])).data, "client")
-    for uuid in "abca":
-        datanodes.exclude(hdfs.DatanodeInfoProto(id=hdfs.DatanodeIDProto(datanodeUuid=uuid)))
-    assert [node.id.datanodeUuid for node in datanodes.excluded] == ["b", "c", "a"]
-
-
-def test_a_datanode_that_keeps_blaming_its_neighbours_is_excluded(monkeypatch) -> None:
-    """The DataNode c reaches no other. The NameNode avoids the latest failures, as hdfsd's does."""
+@pytest.mark.parametrize("failed_before", ["", "a", "ab", "ac", "abc"])
+@pytest.mark.parametrize("order", ["".join(order) for order in permutations("abc")])
+def test_a_new_block_gets_around_a_datanode_with_a_cut_link(
+    monkeypatch, order: str, failed_before: str
+) -> None:
+    """The DataNode c and the others can't reach each other, but the client reaches all. Like
+    hdfsd's NameNode, this one uses excluded DataNodes to get two. It picks them in a fixed order,
+    so that the writer can't succeed by luck."""
     pipelines = []
 
     def namenode(method: str, request: Any) -> Message:
         answer = client_namenode.AddBlockResponseProto()
         if method == "addBlock":
-            excluded = [node.id.datanodeUuid for node in request.excludeNodes]
-            pipelines.append("".join([*(n for n in "cab" if n not in excluded), *excluded][:2]))
+            excluded = {node.id.datanodeUuid for node in request.excludeNodes}
+            ranked = sorted(order, key=excluded.__contains__)
+            pipelines.append("".join(ranked[: max(2, 3 - len(excluded))]))
             block = answer.block.b
             block.poolId, block.blockId, block.generationStamp = "BP-1", len(pipelines), 1001
             for uuid in pipelines[-1]:
-                node = answer.block.locs.add().id
-                node.ipAddr, node.hostName, node.datanodeUuid = "127.0.0.1", uuid, uuid
-                node.xferPort = node.infoPort = node.ipcPort = 0
+                answer.block.locs.append(datanode(uuid))
                 answer.block.storageIDs.append(f"DS-{uuid}")
                 answer.block.storageTypes.append(hdfs.DISK)
         return answer
 
     def connect(*_: object) -> None:
-        if pipelines[-1].startswith("c"):
-            raise PipelineFailed(1, "no connection from c")
+        if "c" in pipelines[-1]:
+            raise PipelineFailed(max(1, pipelines[-1].index("c")), "the link is cut")
 
     monkeypatch.setattr(BlockWriter, "_connect", connect)
     datanodes = DataNodes(ClientSettings.from_configuration(Configuration.parse([])).data, "client")
+    for uuid in failed_before:
+        datanodes.exclude(datanode(uuid))
     BlockWriter(namenode, datanodes, WritableFile("/f", 16386, 1 << 20, 3)).create(None)
-    assert pipelines == ["ca", "cb", "ca", "ba"]
+    assert sorted(pipelines[-1]) == ["a", "b"]
+
+
+def datanode(uuid: str) -> hdfs.DatanodeInfoProto:
+    node = hdfs.DatanodeIDProto(ipAddr="127.0.0.1", hostName=uuid, datanodeUuid=uuid)
+    node.xferPort = node.infoPort = node.ipcPort = 0
+    return hdfs.DatanodeInfoProto(id=node)

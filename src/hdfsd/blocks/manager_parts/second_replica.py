@@ -52,12 +52,10 @@ class SecondReplica:
         self, path: str, block_size: int, policy: BlockStoragePolicy, excluded: Collection[str]
     ) -> list[Storage]:
         """Chooses two storages. Among the excluded DataNodes, it prefers those whose failure is
-        known to be over. The last one is the last choice, because hdfsd's client lists its latest
-        failure last. Raises DataNodeAwaited or IOFault."""
+        known to be over. Raises DataNodeAwaited or IOFault."""
         datanodes = self._datanodes
         back = {node.uuid for node in datanodes.nodes() if datanodes.is_back(node)}
-        exclusions = excluded, set(excluded) - back, list(excluded)[-1:]
-        return self._choose(path, block_size, policy, [], exclusions)
+        return self._choose(path, block_size, policy, [], (excluded, set(excluded) - back))
 
     def for_pipeline(
         self,
