@@ -390,15 +390,18 @@ class BlockWriter(PipelineWriter):
                 self._judge_reporter(failure, reported)
 
     def _judge_reporter(self, failure: PipelineFailed, reported: dict[str, list[str]]) -> None:
-        """Excludes a DataNode that has blamed several neighbours, and one of them twice. Its own
-        link is then the likely fault, and the NameNode has no further neighbour to offer.
-        `reported` collects the neighbours that each DataNode has blamed."""
-        if failure.index:
-            reporter, neighbour = self._holders.nodes[failure.index - 1 : failure.index + 1]
-            blamed = reported.setdefault(reporter.id.datanodeUuid, [])
-            blamed.append(neighbour.id.datanodeUuid)
-            if 1 < len(set(blamed)) < len(blamed):
-                self._avoid(reporter)
+        """Makes the DataNode that has reported the failure the only excluded one, if its own link
+        is the likely fault: it has blamed several neighbours, one of them twice, and the latest
+        one answers this client. `reported` collects whom each DataNode has blamed."""
+        if not failure.index:
+            return
+        reporter, neighbour = self._holders.nodes[failure.index - 1 : failure.index + 1]
+        blamed = reported.setdefault(reporter.id.datanodeUuid, [])
+        blamed.append(neighbour.id.datanodeUuid)
+        is_suspect = 1 < len(set(blamed)) < len(blamed)
+        if is_suspect and self._datanodes.is_reachable(neighbour, self._located):
+            self._datanodes.forget_failures()
+            self._avoid(reporter)
 
     def append_to(self, located: hdfs.LocatedBlockProto) -> None:
         """Opens an existing block for append. Raises HdfsdError."""

@@ -54,8 +54,7 @@ def fail_over(watch: Watch, work: Workload) -> None:
 
 
 def wait_until_whole(cluster: MiniCluster, journal: str) -> None:
-    """Waits for an exact copy of each segment that the peers have finalized. A new cluster may have
-    to finalize its first one before that."""
+    """Waits until the peers have a finalized segment, and then for an exact copy of each one."""
     peers = {d.id for d in cluster.record.plan.of_role("journalnode")} - {journal}
     wait_for("a finalized segment", lambda: any(finalized(cluster, peer) for peer in peers))
     wanted: dict[str, bytes] = {}

@@ -54,14 +54,18 @@ def test_unreachable_datanodes_are_tried_twice() -> None:
     assert calls == ["addBlock", "abandonBlock", "addBlock"] * 2
 
 
-@pytest.mark.parametrize("failed_before", ["", "a", "ab", "ac", "abc"])
-@pytest.mark.parametrize("order", ["".join(order) for order in permutations("abc")])
-def test_a_new_block_gets_around_a_datanode_with_a_cut_link(
-    monkeypatch, order: str, failed_before: str
-) -> None:
-    """The DataNode c and the others can't reach each other, but the client reaches all. Like
-    hdfsd's NameNode, this one uses excluded DataNodes to get two. It picks them in a fixed order,
-    so that the writer can't succeed by luck."""
+def datanode(uuid: str) -> hdfs.DatanodeInfoProto:
+    node = hdfs.DatanodeIDProto(ipAddr="127.0.0.1", hostName=uuid, datanodeUuid=uuid)
+    node.xferPort = node.infoPort = node.ipcPort = 0
+    return hdfs.DatanodeInfoProto(id=node)
+
+
+def pipeline_of_new_block(
+    monkeypatch, order: str, failed_before: str, *, cut: str = "", dead: str = ""
+) -> str:
+    """Returns the DataNodes that get a new block. Those in `cut` reach only the client, and those
+    in `dead` reach nobody. Like hdfsd's NameNode, this one uses excluded DataNodes to get two. It
+    picks them in a fixed `order`, so that the writer can't succeed by luck."""
     pipelines = []
 
     def namenode(method: str, request: Any) -> Message:
@@ -69,7 +73,7 @@ def test_a_new_block_gets_around_a_datanode_with_a_cut_link(
         if method == "addBlock":
             excluded = {node.id.datanodeUuid for node in request.excludeNodes}
             ranked = sorted(order, key=excluded.__contains__)
-            pipelines.append("".join(ranked[: max(2, 3 - len(excluded))]))
+            pipelines.append("".join(ranked[: max(2, len(order) - len(excluded))][:3]))
             block = answer.block.b
             block.poolId, block.blockId, block.generationStamp = "BP-1", len(pipelines), 1001
             for uuid in pipelines[-1]:
@@ -79,18 +83,28 @@ def test_a_new_block_gets_around_a_datanode_with_a_cut_link(
         return answer
 
     def connect(*_: object) -> None:
-        if "c" in pipelines[-1]:
-            raise PipelineFailed(max(1, pipelines[-1].index("c")), "the link is cut")
+        for index, uuid in enumerate(pipelines[-1]):
+            if uuid in dead:
+                raise PipelineFailed(index, "the DataNode is dead")
+            if uuid in cut:
+                raise PipelineFailed(max(1, index), "the link is cut")
 
-    monkeypatch.setattr(BlockWriter, "_connect", connect)
     datanodes = DataNodes(ClientSettings.from_configuration(Configuration.parse([])).data, "client")
+    monkeypatch.setattr(BlockWriter, "_connect", connect)
+    monkeypatch.setattr(datanodes, "is_reachable", lambda node, _: node.id.datanodeUuid not in dead)
     for uuid in failed_before:
         datanodes.exclude(datanode(uuid))
     BlockWriter(namenode, datanodes, WritableFile("/f", 16386, 1 << 20, 3)).create(None)
-    assert sorted(pipelines[-1]) == ["a", "b"]
+    return "".join(sorted(pipelines[-1]))
 
 
-def datanode(uuid: str) -> hdfs.DatanodeInfoProto:
-    node = hdfs.DatanodeIDProto(ipAddr="127.0.0.1", hostName=uuid, datanodeUuid=uuid)
-    node.xferPort = node.infoPort = node.ipcPort = 0
-    return hdfs.DatanodeInfoProto(id=node)
+@pytest.mark.parametrize("failed_before", ["", "a", "ab", "ac", "abc"])
+def test_a_new_block_gets_around_a_datanode_with_a_cut_link(monkeypatch, failed_before) -> None:
+    for order in map("".join, permutations("abc")):
+        assert pipeline_of_new_block(monkeypatch, order, failed_before, cut="c") == "ab"
+
+
+@pytest.mark.parametrize("failed_before", ["", "a", "ab", "ac", "abc"])
+def test_a_datanode_that_reports_dead_neighbours_stays_in_use(monkeypatch, failed_before) -> None:
+    for order in map("".join, permutations("abcd")):
+        assert pipeline_of_new_block(monkeypatch, order, failed_before, dead="cd") == "ab"
