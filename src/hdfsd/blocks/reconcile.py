@@ -399,7 +399,19 @@ class Reconciler:
                     if replica.reported:
                         self._redundancy.groups.unfinished.note(part, replica.storage)
             self.note_abandoned(part)
-        self._blocks.set_state(row, BlockState.COMPLETE)
+        self.set_complete(row)
+
+    def set_complete(self, row: int) -> None:
+        """Ends the construction of a block or group. A replica that a restart of its DataNode has
+        left unfinished (RWR) will stay so, and is evaluated as if it were reported only now. The
+        active NameNode leaves it alone if the block has no good replica."""
+        blocks = self._blocks
+        left = [one for one in blocks.open[row].replicas if one.state == ReplicaState.RWR]
+        blocks.set_state(row, BlockState.COMPLETE)
+        if left and row not in blocks.layouts and (self.standby or blocks.live_count(row)):
+            for one in left:
+                if one.gen_stamp == blocks.gen_stamp(row) and not one.storage.is_lost:
+                    self.process_replica(one.storage, one.block(blocks.block_id(row)), one.state)
 
     def note_abandoned(self, row: int) -> None:
         """Call this before a block becomes complete, which ends the record of its pipelines."""

@@ -168,7 +168,7 @@ class BlockEdits:
             else:
                 self._reconciler.commit(row)
                 self._reconciler.note_abandoned(row)
-                self._blocks.set_state(row, BlockState.COMPLETE)
+                self._reconciler.set_complete(row)
             self.drop_source(construction)
         self._reconciler.replay(new.block_id)
 

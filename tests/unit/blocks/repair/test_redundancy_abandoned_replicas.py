@@ -143,6 +143,29 @@ def test_a_member_whose_disk_lost_the_new_stamp_is_replaced(world, written):
     assert run_on(world) == REPLACED
 
 
+@pytest.mark.parametrize("is_standby", [False, True])
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_a_replica_whose_disk_lost_only_its_finalization_is_not_forgotten(
+    world, written, is_standby, is_deleted
+):
+    """Its DataNode reports it before the block is complete, with the final generation stamp."""
+    if is_standby:
+        world.manager.lifecycle.become_standby()
+    done = world.block(0, 100, OLD)
+    for name in "ab":
+        world.received(name, done)
+    return_with(world, ReplicaState.RWR)
+    world.manager.edits.update_block(16386, written, done, True)
+    if is_deleted:
+        world.manager.edits.remove_blocks([done.block_id])
+    if is_standby:
+        world.activate()
+    if is_deleted:
+        assert "c deletes" in run_on(world)
+    else:
+        assert (world.counts(done).live, world.counts(done).corrupt) == (2, 1)
+
+
 def test_replicas_that_a_recovery_brought_up_to_date_stay(world, written):
     world.manager.edits.update_gen_stamp(NEW)
     assert world.manager.recoveries.start_recovery(written.block_id, NEW, world.now_ms)
