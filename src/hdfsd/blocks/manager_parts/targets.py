@@ -93,10 +93,9 @@ class WriteTargets:
         if len(targets) < least:
             if self.awaits_restart():
                 raise NotReplicatedYet(f"{path}: a DataNode is restarting")
-            if (
-                not self._datanodes.nodes()
-                and self._datanodes.now_ms < self._lifecycle.datanodes_until_ms
-            ):
+            # A registration is complete only with the first heartbeat, which names the capacity.
+            is_starting = self._datanodes.now_ms < self._lifecycle.datanodes_until_ms
+            if is_starting and not any(storage.capacity for storage in self._datanodes.storages):
                 raise NotReplicatedYet(f"{path}: no DataNode has registered since the start")
             self.refused_count += 1
             kind = f"required nodes for {layout.name}" if layout else "minReplication nodes"

@@ -29,6 +29,7 @@ from hdfsd.config.client_timeouts import RECOMMENDED
 from hdfsd.editlog.ops import AppendOp, CloseOp, ReassignLeaseOp, UpdateBlocksOp
 from hdfsd.namenode.services import client_files
 from hdfsd.wire.messages import acl, client_namenode, datanode, hdfs
+from tests.support.datanodes import registration
 from tests.support.fakes.small_namenode import CLIENT, HandlerRig, block_of, extended
 
 c = client_namenode
@@ -381,6 +382,12 @@ def test_a_new_block_waits_for_the_first_datanode_after_a_restart(
         rig = opened(nodes=0)
         with pytest.raises(NotReplicatedYet, match="no DataNode has registered since the start"):
             await rig.ask("add_block", add_request("/f"))
+        waiting = asyncio.ensure_future(rig.ask("add_block", add_request("/f")))
+        await asyncio.sleep(0)
+        # The call also waits between the registration and the first heartbeat.
+        rig.state.blocks.heartbeats.register(registration("d1", 1), "10.0.0.1", rig.clock.now_ms())
+        with pytest.raises(NotReplicatedYet):
+            await waiting
         waiting = asyncio.ensure_future(rig.ask("add_block", add_request("/f")))
         await asyncio.sleep(0)
         rig.add_nodes("d1")
@@ -853,8 +860,8 @@ def test_a_directorys_policy_reaches_every_choice_of_targets() -> None:
     rig.ask("set_storage_policy", c.SetStoragePolicyRequestProto(src="/d", policyName="COLD"))
     with pytest.raises(IOFault, match="could only be written to 0"):
         add(rig, path="/d/f")
-    for name, registration in rig.nodes.items():
-        request = datanode.HeartbeatRequestProto(registration=registration)
+    for name, registered in rig.nodes.items():
+        request = datanode.HeartbeatRequestProto(registration=registered)
         for number, kind in enumerate((hdfs.DISK, hdfs.ARCHIVE)):
             storage = hdfs.DatanodeStorageProto(storageUuid=f"{name}-s{number}", storageType=kind)
             request.reports.add(
