@@ -73,6 +73,7 @@ class ForkingSnapshotWriter:
                     start_thread("memory watch", _end_before_the_limit, most)
                 except RuntimeError as error:
                     raise BlockingIOError(str(error)) from error
+                _measure_while_working(most)
             check()
             return ""
 
@@ -87,6 +88,20 @@ def _end_before_the_limit(most_bytes: int) -> None:
             break
         time.sleep(WATCH_S)
     os._exit(1)
+
+
+def _measure_while_working(most_bytes: int) -> None:
+    """Makes the working thread check its share after every WATCH_S seconds of processor time. On a
+    busy machine, the watching thread may get its turn only after the margin is used up. That thread
+    is still needed during long native calls, in which Python handles no signals."""
+
+    def measure(*_: object) -> None:
+        if _anonymous_bytes() >= most_bytes:
+            os._exit(1)
+
+    signal.signal(signal.SIGPROF, measure)
+    signal.siginterrupt(signal.SIGPROF, False)
+    signal.setitimer(signal.ITIMER_PROF, WATCH_S, WATCH_S)
 
 
 def _anonymous_bytes() -> int:

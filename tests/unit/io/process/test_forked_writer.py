@@ -66,6 +66,18 @@ def test_a_check_ends_before_the_limit_of_its_group(monkeypatch: pytest.MonkeyPa
         asyncio.run(ForkingSnapshotWriter().look(take_memory))
 
 
+def test_a_check_ends_although_its_watcher_gets_no_turn(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(forked_writer, "left_in_groups", lambda: 2 * forked_writer.MARGIN_BYTES)
+    monkeypatch.setattr(forked_writer, "start_thread", lambda *_: None)
+
+    def take_memory() -> None:
+        taken = [b"x" * (forked_writer.MARGIN_BYTES // 32) for _ in range(16 * 32)]
+        del taken
+
+    with pytest.raises(SnapshotLost):
+        asyncio.run(ForkingSnapshotWriter().look(take_memory))
+
+
 def test_no_log_line_gets_into_the_image(tmp_path: Path) -> None:
     log, handler = logging.getLogger("test.snapshot"), logging.FileHandler(tmp_path / "log")
     log.addHandler(handler)
