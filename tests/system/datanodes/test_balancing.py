@@ -155,6 +155,7 @@ def test_pinned_replicas_stay(tmp_path: Path) -> None:
     with uneven_cluster(tmp_path) as cluster:
         first = places(cluster, "/data").partition("DatanodeInfoWithStorage[")[2].partition(",")[0]
         cluster.fs.rm("/data")
+        wait_for("room", lambda: replicas(cluster, "dn1") + replicas(cluster, "dn2") == 0)
         with cluster.fs.open("/pinned", "wb", replication=1, favored_nodes=[first]) as file:
             file.write(DATA)
         wait_for(
