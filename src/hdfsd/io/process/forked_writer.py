@@ -91,9 +91,9 @@ def _end_before_the_limit(most_bytes: int) -> None:
 
 
 def _measure_while_working(most_bytes: int) -> None:
-    """Makes the working thread check its share after every WATCH_S seconds of processor time. On a
-    busy machine, the watching thread may get its turn only after the margin is used up. That thread
-    is still needed during long native calls, in which Python handles no signals."""
+    """Makes the working thread measure its memory after every WATCH_S seconds of processor time. On
+    a busy machine, the watching thread may get its turn only after the margin is used up. That
+    thread is still needed during long native calls, in which Python handles no signals."""
 
     def measure(*_: object) -> None:
         if _anonymous_bytes() >= most_bytes:
@@ -194,6 +194,8 @@ def _child(pipe: int, work: Callable[[], str]) -> None:
     code, warnings = 1, io.StringIO()
     try:
         raise_oom_score(os.getpid())
+        # The descriptor through which signals wake the parent's loop is closed next.
+        signal.set_wakeup_fd(-1)
         # Sockets and locks held here would outlive a killed parent.
         os.closerange(3, pipe)
         os.closerange(pipe + 1, os.sysconf("SC_OPEN_MAX"))

@@ -78,6 +78,20 @@ def test_a_check_ends_although_its_watcher_gets_no_turn(monkeypatch: pytest.Monk
         asyncio.run(ForkingSnapshotWriter().look(take_memory))
 
 
+def test_the_signals_of_a_check_do_not_go_to_the_loop(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each one would print an error, because the child has closed the loop's descriptor."""
+    monkeypatch.setattr(forked_writer, "left_in_groups", lambda: 1 << 40)
+
+    def work() -> None:
+        assert signal.set_wakeup_fd(-1) == -1
+
+    async def story() -> None:
+        asyncio.get_running_loop().add_signal_handler(signal.SIGUSR1, lambda: None)
+        await ForkingSnapshotWriter().look(work)
+
+    asyncio.run(story())
+
+
 def test_no_log_line_gets_into_the_image(tmp_path: Path) -> None:
     log, handler = logging.getLogger("test.snapshot"), logging.FileHandler(tmp_path / "log")
     log.addHandler(handler)
