@@ -208,6 +208,11 @@ class UnderConstruction:
     def forget(self, storage: Storage) -> None:
         self.replicas = [r for r in self.replicas if r.storage is not storage]
 
+    def forget_unfinished(self, storage: Storage) -> None:
+        """Forgets the storage's replica if its state is RWR."""
+        if any(r.storage is storage and r.state == ReplicaState.RWR for r in self.replicas):
+            self.forget(storage)
+
 
 class Columns(NamedTuple):
     """The parts of the map, for code that works on many rows at once."""

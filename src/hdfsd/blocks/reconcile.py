@@ -203,6 +203,9 @@ class Reconciler:
         storage.node.invalidate.stop_awaiting(block.block_id)
         if row != NO_ROW:
             self.remove_replica(row, storage)
+            if self.standby and (construction := self._blocks.open.get(row)) is not None:
+                # The active NameNode may have completed the block, and had its RWR replica deleted.
+                construction.forget_unfinished(storage)
             # The NameNode may have ordered this deletion while the replica was on another disk of
             # the same DataNode. Its record of that disk is removed too.
             for index in list(self._redundancy.excess_storages(block.block_id)):
@@ -402,16 +405,21 @@ class Reconciler:
         self.set_complete(row)
 
     def set_complete(self, row: int) -> None:
-        """Ends the construction of a block or group. A replica that a restart of its DataNode has
-        left unfinished (RWR) will stay so, and is evaluated as if it were reported only now. The
-        active NameNode leaves it alone if the block has no good replica."""
+        """Ends the construction of a block or group. If a DataNode's last report says that a
+        restart has left its replica of a replicated block unfinished (RWR), that report is
+        evaluated again, now for a complete block. The active NameNode does so only if the block has
+        a good replica."""
         blocks = self._blocks
         left = [one for one in blocks.open[row].replicas if one.state == ReplicaState.RWR]
         blocks.set_state(row, BlockState.COMPLETE)
-        if left and row not in blocks.layouts and (self.standby or blocks.live_count(row)):
-            for one in left:
-                if one.gen_stamp == blocks.gen_stamp(row) and not one.storage.is_lost:
-                    self.process_replica(one.storage, one.block(blocks.block_id(row)), one.state)
+        if not left or row in blocks.layouts or not (self.standby or blocks.live_count(row)):
+            return
+        block_id = blocks.block_id(row)
+        with_newer_report = [one.storage.node for one in self.queued_messages.of_block(block_id)]
+        for one in left:
+            is_current = not one.storage.is_lost and one.storage.node not in with_newer_report
+            if is_current and one.gen_stamp == blocks.gen_stamp(row):
+                self.process_replica(one.storage, one.block(block_id), one.state)
 
     def note_abandoned(self, row: int) -> None:
         """Call this before a block becomes complete, which ends the record of its pipelines."""

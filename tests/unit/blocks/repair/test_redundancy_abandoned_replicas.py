@@ -166,6 +166,27 @@ def test_a_replica_whose_disk_lost_only_its_finalization_is_not_forgotten(
         assert (world.counts(done).live, world.counts(done).corrupt) == (2, 1)
 
 
+@pytest.mark.parametrize("is_appended", [False, True])
+def test_a_standby_prefers_later_news_to_an_unfinished_replica(world, written, is_appended):
+    world.manager.lifecycle.become_standby()
+    done = world.block(0, 100, OLD)
+    for name in "ab":
+        world.received(name, done)
+    return_with(world, ReplicaState.RWR)
+    longer = world.block(0, 200, NEW)
+    if is_appended:
+        for name in "abc":
+            world.received(name, longer)
+    else:
+        world.deleted("c", done)
+    world.manager.edits.update_block(16386, written, done, True)
+    if is_appended:
+        world.manager.edits.reopen_block(done.block_id)
+        world.manager.edits.update_block(16386, done, longer, True)
+    world.activate()
+    assert (world.counts(done).live, world.counts(done).corrupt) == (2 + is_appended, 0)
+
+
 def test_replicas_that_a_recovery_brought_up_to_date_stay(world, written):
     world.manager.edits.update_gen_stamp(NEW)
     assert world.manager.recoveries.start_recovery(written.block_id, NEW, world.now_ms)
