@@ -12,6 +12,7 @@ from tests.interop.histories.recording import STARTS, HadoopFailed, History, Ora
 from tests.interop.histories.rules import (
     DELETION,
     SAVED,
+    block_added_in_hadoop,
     block_leaked_in_hadoop,
     differences,
     rule_for,
@@ -78,7 +79,7 @@ class _Check:
             shown, theirs = namenode.dump(), self.history.restarted[self.start]
             unlisted = {path for path, entry in theirs.items() if "unlisted" in entry}
             self._compare(namenode.dump(unlisted) if unlisted else shown, theirs, self.start)
-            self._check_kept_blocks(namenode)
+            self._check_kept_blocks(namenode, shown)
             self._check_leaks(namenode, shown)
             if deletes:
                 self._delete_snapshots(namenode, shown)
@@ -123,10 +124,13 @@ class _Check:
         if leaked := hidden and hidden - namenode.unfinished_ids(shown):
             self._fault(f"leaked blocks: {sorted(leaked)}")
 
-    def _check_kept_blocks(self, namenode: OurNameNode) -> None:
+    def _check_kept_blocks(self, namenode: OurNameNode, shown: Dump) -> None:
+        theirs = self.history.restarted[self.start]
         for block_id in set(self.history.kept[self.start]) - namenode.block_ids():
-            if block_leaked_in_hadoop(block_id, self.history.restarted[self.start]):
+            if block_leaked_in_hadoop(block_id, theirs):
                 self.verdict.notes.add("rule block_leaked_in_hadoop")
+            elif block_added_in_hadoop(block_id, shown, theirs, self.history):
+                self.verdict.notes.add("rule block_added_in_hadoop")
             else:
                 self._fault(f"dropped block: Hadoop keeps {block_id}")
 

@@ -201,3 +201,14 @@ def rule_for(found: Difference, history: History, comparison: str) -> str | None
 def block_leaked_in_hadoop(block_id: int, theirs: Dump) -> bool:
     """Hadoop keeps a block although no file that it can open has it. We free it."""
     return block_id not in block_ids(theirs)
+
+
+def block_added_in_hadoop(block_id: int, ours: Dump, theirs: Dump, history: History) -> bool:
+    """Hadoop has the block only in snapshots that got it after they were taken. We show these
+    files with the blocks that they had at first, so no file needs this one."""
+    return all(
+        is_in_snapshot(path)
+        and changed_in_hadoop(Difference(path, "blocks", ours, theirs), history)
+        for path, entry in theirs.items()
+        if block_id in block_ids({path: entry})
+    )

@@ -51,6 +51,21 @@ def test_an_unlisted_file_has_the_policy_of_its_present_place(oracle: Oracle) ->
     assert check(history, oracle).faults == []
 
 
+def test_a_snapshot_does_not_gain_the_block_of_a_moved_open_file(oracle: Oracle) -> None:
+    steps = [
+        *("mkdirs /a", "mkdirs /b/t", "mkdirs /c", "allowSnapshot /b", "createSnapshot /b s1"),
+        *("renameOld /b/t /c/q", "allowSnapshot /c/q", "create /a/p 1 writer", "mkdirs /c/q/p/s"),
+        *("renameOld /a/p /c/q/t", "createSnapshot /c/q s2", "sync writer"),
+        *("renameOld /c/q/t /c/q/p/s", "delete /c/q/p/s/t"),
+    ]
+    history = oracle.record(oracle.root / "gained", 1, steps)
+    dumps = history.taken, history.restarted["edits"], started(history, "edits").dump()
+    assert [dump["/c/q/.snapshot/s2/t"]["length"] for dump in dumps] == [0, 1, 0]
+    verdict = check(history, oracle)
+    assert verdict.faults == []
+    assert "rule block_added_in_hadoop" in verdict.notes
+
+
 @pytest.mark.soak
 def test_consecutive_seeds(oracle: Oracle, histories: list[History]) -> None:
     verdicts = {history.seed: check(history, oracle) for history in histories}
