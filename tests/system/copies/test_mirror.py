@@ -130,7 +130,8 @@ def is_cut_off(pair: Pair, after: int | str) -> bool:
     call, made = HdfsFileSystem._call, []
 
     def is_over() -> bool:
-        return after in (len(made), *made)
+        # The calls of the round's two threads overlap, so the count can pass `after`.
+        return after in made if isinstance(after, str) else len(made) >= after
 
     def cut(hdfs: HdfsFileSystem, method: str, request: Any) -> Any:
         reply = None if is_over() else call(hdfs, method, request)
