@@ -9,6 +9,6 @@ from hdfsd import compat
 
 compat.install()
 
-__version__ = "0.7.0"
+__version__ = "0.8.0.dev0"
 HADOOP_VERSION = "3.4.1"
 """The version of Hadoop whose protocols, formats and commands this is compatible with."""

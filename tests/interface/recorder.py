@@ -1,8 +1,8 @@
 """Adapter. What users' programs rely on, asked from outside: a running cluster and its commands.
 
-The files `recorded-1.json` to `recorded-7.json` hold the answers of the releases 7ccf253, b957bb6c,
-315cea63, 52888e77, bbabd438, 83779d45 and 8b43bf26. Whatever is in them stays. A release adds a
-file of its own:
+The files `recorded-1.json` to `recorded-8.json` hold the answers of the releases 7ccf253, b957bb6c,
+315cea63, 52888e77, bbabd438, 83779d45, 8b43bf26 and 3f9602a6. Whatever is in them stays. A release
+adds a file of its own:
 
     python -m tests.interface.recorder > tests/interface/recorded-N.json
 """
@@ -32,10 +32,13 @@ COMMANDS = (
     *("completion", "kms", "init", "prepare", "fetchdt", "kerbname", "key", "ec", "crypto"),
     *("diskbalancer", "balancer", "mover", "sps", "migrate", "credential"),
     *("backup", "distcp", "mirror", "mount", "usage", "ok-to-stop", "tickler", "await-mounts"),
+    "snapshots",
 )
+SNAPSHOT_VERBS = ("keep", "end", "run", "list", "versions", "restore")
 USAGES = (
     *((command, "--help") for command in COMMANDS),
     *(("cluster", verb, "--help") for verb in ("up", "status", "down")),
+    *(("snapshots", verb, "--help") for verb in SNAPSHOT_VERBS),
 )
 CALLS = (
     "version",
@@ -103,6 +106,19 @@ CALLS = (
     "backup verify /missing",
     "distcp /missing /copy",
     "mirror status /missing",
+    "dfs -mkdir -p /kept/ended /kept/data/deleted",
+    "snapshots keep /missing --daily 1",
+    "snapshots keep /kept/ended --daily 1",
+    "snapshots end /kept/ended",
+    "snapshots end /kept/ended",
+    "snapshots keep /kept/data --hourly 2",
+    "snapshots run",
+    "snapshots list",
+    "dfs -rmdir /kept/data/deleted",
+    "snapshots versions /kept/data/deleted",
+    "snapshots restore /kept/data/deleted",
+    "snapshots restore /kept/data/missing",
+    "snapshots no-such-verb",
 )
 """Run in this order; the exit code of each is recorded."""
 DAEMON_PAGES = ("/", "/jmx", "/metrics", "/prom", "/conf", "/stacks", "/logLevel", "/lastErrors")
@@ -121,6 +137,8 @@ JSON_COMMANDS = (
     "journal verify --json",
     "journal members --json",
     "usage --json",
+    "snapshots list --json",
+    "snapshots versions /kept/data/deleted --json",
     "journal recover --dry-run --json",
     "dfsadmin -report --json",
     "dfsadmin -safemode get --json",

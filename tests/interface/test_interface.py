@@ -12,6 +12,8 @@ from typing import Any
 import pytest
 
 from hdfsd import __version__
+from hdfsd.cli.main import COMMANDS
+from tests.interface import recorder
 from tests.interface.recorder import Interface, interface_of
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(300)]
@@ -46,4 +48,8 @@ def test_every_daemon_names_the_version_of_hadoop_first(cluster: Any) -> None:
 
 
 def test_all_releases_are_recorded() -> None:
-    assert {f"recorded-{number}" for number in range(1, 8)} <= {path.stem for path in RECORDED}
+    assert {f"recorded-{number}" for number in range(1, 9)} <= {path.stem for path in RECORDED}
+
+
+def test_the_recorder_knows_every_command() -> None:
+    assert set(recorder.COMMANDS) == set(COMMANDS)

@@ -26,7 +26,7 @@ from tests.system.witnesses import Watch, ask_active
 
 pytestmark = pytest.mark.system
 
-FIRST_RELEASE, RELEASE_BEFORE_LAST, LAST_RELEASE = "7ccf253", "83779d45", "8b43bf26"
+FIRST_RELEASE, RELEASE_BEFORE_LAST, LAST_RELEASE = "7ccf253", "8b43bf26", "3f9602a6"
 DATANODES = 3
 BLOCK_BYTES = 1 << 20
 PACKETS = 8

@@ -15,8 +15,7 @@ from tests.system.fsspec.releases.workspace import Workspace
 
 INTENDED: dict[str, tuple[str, str]] = {}
 """The intended differences from the last sound release. Each key is a reason. Its value is a
-pattern and a replacement, which apply to the JSON of both releases. Programs pass no `batch_size`,
-which only today's code takes as a request for overlapping writes."""
+pattern and a replacement, which apply to the JSON of both releases."""
 RANDOM_NAMES = re.compile(r"DFSClient_[\w-]+|[0-9a-f]{32}(?=\._COPYING_)|(?<=inode )\d+")
 """The names that differ between any two runs."""
 Observation = dict[str, Any]

@@ -29,7 +29,7 @@ from tests.system.fsspec.releases.workspace import Workspace
 
 pytestmark = pytest.mark.system
 
-SOUND_RELEASE, FAULTY_RELEASE, TODAY = "83779d45", "8b43bf26", "today"
+SOUND_RELEASE, FAULTY_RELEASE, TODAY = "3f9602a6", "8b43bf26", "today"
 SEEDS = os.environ.get("HDFSD_FSSPEC_SEEDS", "0-11").split("-")
 SOAK_SEEDS = 500
 Compare = Callable[[int, str], list[Difference]]
