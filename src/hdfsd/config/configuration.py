@@ -70,7 +70,15 @@ class SetProperty:
 class Configuration:
     """All properties of one process. Immutable: `with_overrides` and `scoped` make new ones."""
 
-    __slots__ = ("_entries", "_environment", "_properties", "_scopes", "directory", "passed_over")
+    __slots__ = (
+        "_defaults",
+        "_entries",
+        "_environment",
+        "_properties",
+        "_scopes",
+        "directory",
+        "passed_over",
+    )
 
     def __init__(
         self,
@@ -86,6 +94,7 @@ class Configuration:
         self.passed_over: Sequence[Property] = ()
         """The properties of the files that set nothing, or that their own file sets otherwise too.
         Only the result of `parse` has them."""
+        self._defaults: Mapping[str, str] = {}
         self._entries = entries
         self._environment = environment or {}
         self._properties = properties or {}
@@ -135,6 +144,14 @@ class Configuration:
             entries[DEPRECATED.get(key, key)] = SetProperty(value, False, source)
         return self._copy(entries, self._scopes)
 
+    def with_defaults(self, defaults: Mapping[str, str]) -> Configuration:
+        """Returns a copy in which these values replace the defaults of `keys.tsv`. Such a default
+        depends on other keys or on the machine, and its key still counts as not set."""
+        copy = self._copy(self._entries, self._scopes)
+        copy._defaults = {**self._defaults, **defaults}
+        copy.passed_over = self.passed_over
+        return copy
+
     def without(self, name: str) -> Configuration:
         """Returns a copy in which the key is not set."""
         entries = {key: entry for key, entry in self._entries.items() if key != name}
@@ -155,13 +172,15 @@ class Configuration:
         return self._copy(self._entries, [scope for scope in dict.fromkeys(both) if scope])
 
     def _copy(self, entries: Mapping[str, SetProperty], scopes: Sequence[str]) -> Configuration:
-        return Configuration(
+        copy = Configuration(
             entries,
             environment=self._environment,
             properties=self._properties,
             scopes=scopes,
             directory=self.directory,
         )
+        copy._defaults = self._defaults
+        return copy
 
     def _find(self, key: str) -> tuple[str, SetProperty | None]:
         """Returns the name under which a key is set (perhaps with a suffix), and its entry."""
@@ -177,7 +196,7 @@ class Configuration:
         name, entry = self._find(key)
         if entry is not None:
             return entry.value
-        return DEFAULTS.get(name)
+        return self._defaults.get(name) or DEFAULTS.get(name)
 
     def place(self, key: str) -> str:
         """Returns where the value is written, for messages: a file and line, `-D`, or `default`."""
@@ -257,7 +276,7 @@ class Configuration:
         """Yields every key that is set or has a default, with its value, in sorted order."""
         plain = {k.removesuffix(f".{scope}") for k in self._entries for scope in self._scopes}
         values: dict[str, str] = dict(_PLAIN_DEFAULTS)
-        for key in {*_OTHER_DEFAULTS, *self._entries, *(plain & DEFAULTS.keys())}:
+        for key in {*_OTHER_DEFAULTS, *self._defaults, *self._entries, *(plain & DEFAULTS.keys())}:
             value = self.get(key)
             if value is None:
                 values.pop(key, None)

@@ -174,3 +174,12 @@ def test_set_values_are_substituted_and_sorted() -> None:
     assert values["z"] == "ann"
     assert list(values) == sorted(values)
     assert values["dfs.replication"] == "3"
+
+
+def test_a_replaced_default_yields_to_the_site_and_counts_as_not_set() -> None:
+    defaults = {"dfs.replication": "2", "dfs.namenode.name.dir": "/lasting"}
+    conf = Configuration.defaults().with_defaults(defaults).with_overrides({"dfs.replication": "1"})
+    assert conf.get_int("dfs.replication") == 1
+    assert conf.scoped("ns", "nn1").get("dfs.namenode.edits.dir") == "/lasting"
+    assert conf.source("dfs.namenode.name.dir") == "default"
+    assert dict(conf.set_values())["dfs.namenode.name.dir"] == "/lasting"
