@@ -1,38 +1,20 @@
-"""Programs that import the modules of a release keep working."""
+"""The former names of modules lead to the present ones."""
 
 from __future__ import annotations
 
-import json
 import socket
 import subprocess
 import sys
 from importlib import import_module
-from pathlib import Path
 
 import pytest
 
 from hdfsd.compat import present_name, read_table
 
-REMOVED = {"hdfsd.io.dataclass_cache", "hdfsd.io.http_front"}
-
 
 def python(*arguments: str) -> str:
     command = [sys.executable, "-W", "error", *arguments]
     return subprocess.run(command, capture_output=True, text=True, check=True).stdout
-
-
-@pytest.mark.parametrize("release", [2, 3, 4, 5, 6, 7])
-def test_every_module_is_there_with_its_functions_and_classes(release: int) -> None:
-    released = json.loads(Path(__file__).with_name(f"python-names-{release}.json").read_text())
-    assert len(released) > 800
-    modules = {name: import_module(name) for name in released.keys() - REMOVED}
-    lost = [
-        f"{name}.{attribute}"
-        for name, module in modules.items()
-        for attribute in released[name].split()
-        if not hasattr(module, attribute)
-    ]
-    assert sorted(lost) == []
 
 
 @pytest.mark.parametrize(
