@@ -356,7 +356,7 @@ def _update_blocks(
 
 @restated_in("editor::grow_file")
 def _shorten_snapshots(ns: Namespace, op: EditOp, row: int, length: int) -> Sequence[Effect]:
-    if not snapshot_losses.shorten_last_block(ns, row, length):
+    if not snapshot_losses.shorten_block(ns, row, ns.blocks.of(row)[-1].block_id, length):
         return _NOTHING
     return (SnapshotsChanged(op.NAME, ns.path_of_row(row)),)
 

@@ -2,14 +2,15 @@
 
 After renames, Hadoop may overlook that a snapshot contains a file. It then concatenates the file,
 or truncates its block in place. hdfsd logs no such edits, but it has to replay them. A recovery
-may also end with a block that is shorter than a snapshot says: Hadoop's images do not record an
-unfinished truncation.
+may also end with a block that is shorter than a snapshot says: a power cut loses bytes that were
+only flushed, and Hadoop's images do not record an unfinished truncation.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
 
+from hdfsd.base.ids import BlockId
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state import usage
 from hdfsd.namespace.state.containing_snapshots import newest_snapshot
@@ -39,19 +40,23 @@ def remove_from_snapshots(ns: Namespace, row: int, freed: Freed) -> bool:
     return True
 
 
-def shorten_last_block(ns: Namespace, row: int, length: int) -> bool:
-    """Limits the length of a file's last block in its snapshots, so that they promise no bytes
-    that the DataNodes have cut off. Returns whether a snapshot had more. The caller charges the
-    usage of `row` itself."""
-    snapshots, count, is_shortened = ns.snapshots, ns.blocks.count(row), False
+def shorten_block(ns: Namespace, row: int, block_id: BlockId, length: int) -> bool:
+    """Limits the length of a file's block in its snapshots, so that they promise no bytes that the
+    DataNodes lack. Returns whether a snapshot had more. The caller charges the usage of `row`
+    itself."""
+    snapshots, is_shortened = ns.snapshots, False
     for member in snapshots.all_rows(row):
         before = usage.held(ns, member)
         for snapshot_id, copy in snapshots.versions.get(member, ()):
-            is_shared = ns.blocks.common(row, copy) == count
-            if is_shared and ns.blocks.at(copy, count - 1).num_bytes > length:
-                blocks = list(ns.blocks.of(copy))
-                blocks[count - 1] = replace(blocks[count - 1], num_bytes=length)
-                ns.blocks.set(copy, blocks)
+            blocks = ns.blocks.of(copy)
+            shortened = tuple(
+                replace(one, num_bytes=length)
+                if one.block_id == block_id and one.num_bytes > length
+                else one
+                for one in blocks
+            )
+            if shortened != blocks:
+                ns.blocks.set(copy, shortened)
                 is_shortened |= snapshot_id not in snapshots.deleted_snapshots
         if member != row:
             usage.change(ns, member, before)

@@ -15,6 +15,7 @@ from collections.abc import Sequence
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.editlog.ops import XATTR_SYSTEM, EditOp, RemoveXAttrOp, SetXAttrOp, XAttr
+from hdfsd.namespace.snapshot_losses import shorten_block
 from hdfsd.namespace.state import usage
 from hdfsd.namespace.state.effects import BlockGivenUp, BlockUpdated, Effect
 from hdfsd.namespace.state.tree import Namespace
@@ -48,11 +49,13 @@ def finish(ns: Namespace, block_id: BlockId, recovered: Block | None) -> Sequenc
     unfinished = ns.snapshots.unfinished_blocks.get(block_id)
     if unfinished is None:
         return ()
-    with usage.recounting(ns, [ns.newest_row(unfinished.inode_id)]):
+    row = ns.newest_row(unfinished.inode_id)
+    with usage.recounting(ns, [row]):
         del ns.snapshots.unfinished_blocks[block_id]
         if recovered is None:
             # The active NameNode may have a length from the writer that no edit has recorded.
             logged = unfinished.block
             return BlockUpdated(unfinished.inode_id, logged, logged, False), BlockGivenUp(block_id)
         ns.snapshots.grown_blocks[block_id] = recovered
+        shorten_block(ns, row, block_id, recovered.num_bytes)
     return (BlockUpdated(unfinished.inode_id, unfinished.block, recovered, True),)

@@ -12,6 +12,7 @@ from hdfsd.editlog import ops
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.state.state import NameNodeState
+from hdfsd.namespace import query
 from hdfsd.namespace.state.inode import ROOT
 from hdfsd.namespace.unfinished_blocks import ops_to_finish
 from hdfsd.sim.ports.randomness import SimDice
@@ -66,6 +67,23 @@ def test_the_block_is_unfinished_until_its_recovery_is_logged(
     assert state.blocks.status.stored(BLOCK.block_id) == (result or BLOCK)
     assert not state.namespace.snapshots.unfinished_blocks
     assert ROOT not in state.namespace.xattrs
+
+
+@pytest.mark.parametrize("start", [from_image, lambda state: state])
+@pytest.mark.parametrize("renames", [(), (("/d/f", "/d/g"), ("/d/g", "/d/f"))])
+def test_a_snapshot_promises_no_more_than_the_recovery_has_found(
+    start: Callable[[NameNodeState], NameNodeState], renames: tuple[tuple[str, str], ...]
+) -> None:
+    state = replay(in_snapshot(), ops.AppendOp("/d/f", "c", "m", False))
+    for number, (source, target) in enumerate(renames):
+        rename = ops.RenameOp(source, target, 3, bytes([ops.RENAME_NONE]))
+        replay(state, rename, ops.CreateSnapshotOp("/d", f"t{number}", 3))
+    state = start(replay(state, ops.DeleteOp("/d/f", 4)))
+    replay(state, *ops_to_finish(BLOCK.block_id, replace(RECOVERED, num_bytes=20)))
+    for one in (state, from_image(state)):
+        status = query.file_status(one.namespace, None, "/d/.snapshot/s/f")
+        assert status is not None
+        assert status.length == 20
 
 
 def test_the_block_goes_with_its_last_snapshot() -> None:
