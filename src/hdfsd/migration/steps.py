@@ -31,7 +31,7 @@ DATANODE_HOST, IPC_PORT, WEB_PORT, ACTIVE = "HOST", "IPC_PORT", "WEB_PORT", "ACT
 """The words in commands that the operator replaces, because the site files lack them."""
 _SNAPSHOT_KEYS = (
     "If the cluster has snapshots, first add hdfsd.namenode.snapshot.replay-like-hadoop=true to"
-    " hdfs-site.xml, and dfs.namenode.snapshot.capture.openfiles=false unless that key is set"
+    " hdfs-site.xml"
 )
 """Hadoop's edits do not record that its snapshots of open files grow (`snapshot_sharing`)."""
 _STOPPED_DATANODES = (

@@ -22,7 +22,7 @@ from hdfsd.editlog import ops
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namespace import snapshot_losses, unfinished_blocks
 from hdfsd.namespace.edit_paths import directory_at, file_at, mismatch, place_of, plain, row_at
-from hdfsd.namespace.snapshot_sharing import ACCESS_TIMES, WRITES, is_shared
+from hdfsd.namespace.snapshot_sharing import ACCESS_TIMES, WRITES, captures_open_files, is_shared
 from hdfsd.namespace.state import acl, attributes, removal, usage
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state.containing_snapshots import newest_of_all
@@ -750,6 +750,8 @@ def _create_snapshot(ns: Namespace, op: ops.CreateSnapshotOp, now_ms: int) -> Se
     row, record = _snapshottable(ns, op, op.snapshot_root)
     history.record_modification(ns, row)  # Another directory's snapshot may contain this one.
     history.create_snapshot(ns, row, record, op.snapshot_name, op.mtime)
+    if captures_open_files(ns):
+        history.capture_open_files(ns, row)
     # A file that is being truncated is copied into the snapshot now, with its final length. If the
     # snapshot shared the file's state, its file would shrink when the recovery ends.
     for file in filter(ns.is_current, sorted(ns.recovering)):

@@ -34,6 +34,12 @@ def is_shared(ns: Namespace, row: int, change: bytes) -> bool:
     return older_id == NO_SNAPSHOT or (versions is not None and versions[-1][0] >= older_id)
 
 
+def captures_open_files(ns: Namespace) -> bool:
+    """Returns whether a new snapshot copies its open files at once. A later copy would show the
+    same, but Hadoop would let a file grow that has no copy in the image."""
+    return ns.limits.capture_open_files and WRITES not in _stored(ns)
+
+
 def ops_before_snapshot(ns: Namespace) -> list[EditOp]:
     """Returns the op that stores the configured choice, unless that is stored already."""
     changes = _configured(ns.limits)
@@ -51,7 +57,7 @@ def is_choice_unknown(ns: Namespace) -> bool:
 
 
 def _configured(limits: Limits) -> list[bytes]:
-    chosen = {WRITES: limits.capture_open_files is False, ACCESS_TIMES: limits.skip_access_times}
+    chosen = {WRITES: not limits.capture_open_files, ACCESS_TIMES: limits.skip_access_times}
     return [change for change, is_chosen in chosen.items() if is_chosen]
 
 

@@ -15,7 +15,7 @@ from hdfsd.namespace.snapshot_sharing import is_choice_unknown, ops_before_snaps
 from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 
-SHARING = Limits(capture_open_files=False, skip_access_times=True)
+SHARING, KEEPING = Limits(skip_access_times=True), Limits(capture_open_files=True)
 OWNER = ops.PermissionStatus("ann", "staff", 0o755)
 KEPT, SHARED = (100, 1), (300, 2)
 
@@ -57,6 +57,11 @@ def shown(limits: Limits, edits: list[ops.EditOp], name: str) -> tuple[int, int]
     return file.length, read.access_time
 
 
+def test_by_default_a_new_snapshot_grows_and_a_stored_one_does_not() -> None:
+    assert shown(Limits(), with_snapshot(Limits(), OPENING, "s"), "s")[0] == 300
+    assert shown(Limits(), [*OPENING, ops.CreateSnapshotOp("/d", "s", 5)], "s") == KEPT
+
+
 def test_the_edits_of_a_release_that_ignored_the_keys_keep_their_snapshots() -> None:
     assert shown(SHARING, [*OPENING, ops.CreateSnapshotOp("/d", "s", 5)], "s") == KEPT
 
@@ -64,30 +69,29 @@ def test_the_edits_of_a_release_that_ignored_the_keys_keep_their_snapshots() -> 
 def test_the_edits_of_hadoop_follow_the_keys_on_request() -> None:
     edits = [*OPENING, ops.CreateSnapshotOp("/d", "s", 5)]
     assert shown(replace(SHARING, replays_like_hadoop=True), edits, "s") == SHARED
-    assert shown(Limits(replays_like_hadoop=True), edits, "s") == KEPT
+    assert shown(replace(KEEPING, replays_like_hadoop=True), edits, "s") == KEPT
 
 
-@pytest.mark.parametrize("limits", [Limits(), SHARING, replace(SHARING, replays_like_hadoop=True)])
+@pytest.mark.parametrize("limits", [KEEPING, SHARING, replace(SHARING, replays_like_hadoop=True)])
 def test_the_stored_choice_decides(limits: Limits) -> None:
     sharing = with_snapshot(SHARING, OPENING, "s")
     assert shown(limits, sharing, "s") == SHARED
-    assert shown(limits, with_snapshot(Limits(), sharing, "t"), "t") == KEPT
+    assert shown(limits, with_snapshot(KEEPING, sharing, "t"), "t") == KEPT
 
 
 def test_a_snapshot_that_is_older_than_the_choice_does_not_change() -> None:
-    edits = with_snapshot(SHARING, with_snapshot(Limits(), OPENING, "old"), "new")
+    edits = with_snapshot(SHARING, with_snapshot(KEEPING, OPENING, "old"), "new")
     assert shown(SHARING, edits, "old") == KEPT
 
 
 def test_the_choice_is_unknown_only_for_snapshots_that_ignore_the_keys() -> None:
-    edits = with_snapshot(Limits(), OPENING, "s")
+    edits = with_snapshot(KEEPING, OPENING, "s")
     assert is_choice_unknown(replayed(SHARING, edits))
-    assert not is_choice_unknown(replayed(Limits(), edits))
+    assert not is_choice_unknown(replayed(KEEPING, edits))
     assert not is_choice_unknown(replayed(SHARING, OPENING))
     assert not is_choice_unknown(replayed(SHARING, with_snapshot(SHARING, edits, "t")))
 
 
 def test_only_a_new_choice_is_stored() -> None:
-    for limits in (Limits(), Limits(capture_open_files=True)):
-        assert ops_before_snapshot(replayed(limits, OPENING)) == []
+    assert ops_before_snapshot(replayed(KEEPING, OPENING)) == []
     assert ops_before_snapshot(replayed(SHARING, with_snapshot(SHARING, OPENING, "s"))) == []

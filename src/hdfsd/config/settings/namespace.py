@@ -63,9 +63,7 @@ class Limits:
     )
     owners_set_quotas: bool = setting("dfs.permissions.allow.owner.set.quota", optional=True)
     summary_checks_first: bool = setting("dfs.permissions.ContentSummary.subAccess", optional=True)
-    capture_open_files: bool | None = setting("dfs.namenode.snapshot.capture.openfiles", unset=None)
-    """With None, an open file keeps its length in a snapshot as with True, but is copied only at
-    its next change."""
+    capture_open_files: bool = setting("dfs.namenode.snapshot.capture.openfiles", optional=True)
     skip_access_times: bool = setting(
         "dfs.namenode.snapshot.skip.capture.accesstime-only-change", optional=True
     )

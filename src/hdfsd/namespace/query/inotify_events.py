@@ -30,12 +30,19 @@ _UNKNOWN_SIZE = -1
 def events_of(op: EditOp) -> list[inotify.EventProto]:
     """Returns the events of an edit. The list is empty for edits that have none."""
     translate = _TRANSLATORS.get(type(op))
-    if translate is None:
+    if translate is None or _is_private(op):
         return []
     return [
         inotify.EventProto(type=_TYPES[type(event)], contents=event.SerializeToString())
         for event in translate(op)
     ]
+
+
+def _is_private(op: EditOp) -> bool:
+    """Returns whether an edit only changes hdfsd's own records, which no client has asked for."""
+    return isinstance(op, ops.SetXAttrOp | ops.RemoveXAttrOp) and all(
+        one.namespace == ops.XATTR_SYSTEM and one.name.startswith("hdfsd.") for one in op.xattrs
+    )
 
 
 def _created(

@@ -445,9 +445,12 @@ def create_snapshot(
     copy = snapshot_copies.copy_inode(ns, row)
     ns.mtimes[copy] = mtime_ms
     add_version(ns, row, snapshot.snapshot_id, copy)
-    if ns.limits.capture_open_files:
-        for file in _at_or_below(ns, row, ns.open_files):
-            record_modification_for(ns, file, snapshot.snapshot_id)
+
+
+def capture_open_files(ns: Namespace, row: int) -> None:
+    """Gives each open file below a directory a version for the directory's newest snapshot."""
+    for file in _at_or_below(ns, row, ns.open_files):
+        record_modification_for(ns, file, ns.snapshots.counter - 1)
 
 
 def delete_snapshot(ns: Namespace, record: SnapshottableDirectory, snapshot: Snapshot) -> None:

@@ -95,7 +95,7 @@ def test_files_directories_and_blocks_count_as_objects() -> None:
 
 @pytest.mark.parametrize(
     ("keys", "copied_at_once", "length"),
-    [({}, False, 100), ({CAPTURE: "true"}, True, 100), ({CAPTURE: "false"}, False, 300)],
+    [({}, False, 300), ({CAPTURE: "true"}, True, 100), ({CAPTURE: "false"}, False, 300)],
 )
 def test_an_open_file_in_a_snapshot(
     keys: dict[str, str], copied_at_once: bool, length: int

@@ -121,3 +121,9 @@ def updated(kind: i.MetadataUpdateType, **more: Any) -> i.MetadataUpdateEventPro
 def test_events(op: ops.EditOp, expected: list[Any]) -> None:
     found = [MESSAGES[event.type].FromString(event.contents) for event in events_of(op)]
     assert found == expected
+
+
+def test_the_records_of_hdfsd_have_no_event() -> None:
+    own = (ops.XAttr(ops.XATTR_SYSTEM, "hdfsd.snapshot.sharing", b"0 writes"),)
+    assert events_of(ops.SetXAttrOp("/", own)) == events_of(ops.RemoveXAttrOp("/", own)) == []
+    assert events_of(ops.SetXAttrOp("/", (ops.XAttr(ops.XATTR_USER, "hdfsd.x", b""),)))
