@@ -219,14 +219,6 @@ $(KUBERNETES)/bin/kube-apiserver:
 	  echo "Tests of Kubernetes need micromamba, which installs kube-apiserver from conda-forge." >&2; \
 	fi
 
-# Debian's rclone is too old to serve S3 and NFS.
-$(RCLONE):
-	@if command -v micromamba >/dev/null; then \
-	  micromamba create -q -y -p $(abspath $(HADOOP)/rclone) --override-channels -c conda-forge 'rclone>=1.69'; \
-	else \
-	  echo "Tests with rclone need micromamba, which installs it from conda-forge." >&2; \
-	fi
-
 test-packages: $(MOUNT) $(KUBERNETES)/bin/kube-apiserver
 	@scripts/need \
 	  /usr/share/zookeeper/bin/zkServer.sh zookeeper "tests of failover through ZooKeeper" \
@@ -272,13 +264,13 @@ test-planted: test-packages $(READY)
 sim-remember: $(READY)
 	HDFSD_REMEMBER_SEEDS=1 $(PYTEST) -n auto --timeout 3000 -m "sim and not soak" $(call marked,sim)
 
-soak-setup: test-packages interop-setup $(OTHER_JARS) $(OLD_JARS) $(RCLONE)
+soak-setup: test-packages interop-setup $(OTHER_JARS) $(OLD_JARS)
 	@scripts/need /usr/sbin/debootstrap debootstrap "tests of the container image" \
 	  qemu-aarch64-static qemu-user-static "the test of the wheel for ARM" \
 	  ganesha.nfsd nfs-ganesha "tests of NFS" mount.nfs nfs-common "tests of NFS" \
 	  /usr/lib/$$(uname -m)-linux-gnu/ganesha/libfsalvfs.so nfs-ganesha-vfs "tests of NFS" \
 	  $(if $(filter x86_64,$(shell uname -m)),linux.uml user-mode-linux "tests of NFS") \
-	  modprobe kmod "tests of NFS" nfs-cp libnfs-utils "tests of NFS"
+	  modprobe kmod "tests of NFS"
 
 SOAK_PART = $(or $(word $(PART),$(SOAK_FOLDERS)),$(error The parts are numbered from 1 to $(words $(SOAK_FOLDERS))))
 
@@ -506,6 +498,9 @@ bench-python-clients: $(BENCH_VENV)/.pyarrow $(HADOOP)/clients/.ready
 $(BENCH_VENV)/.pyarrow: $(BENCH_VENV)/.ready
 	$(BENCH_VENV)/bin/pip install -q --disable-pip-version-check pyarrow
 	@touch $@
+
+$(RCLONE):
+	micromamba create -q -y -p $(abspath $(HADOOP)/rclone) --override-channels -c conda-forge 'rclone>=1.69'
 
 bench-copies: $(RCLONE) $(HADOOP)/distcp/.complete
 

@@ -26,9 +26,12 @@ from bench.servers.clusters import HdfsdCluster
 from bench.servers.single_namenode import java
 from tests.interop import hadoop
 from tests.support.real.commands import HDFSD
-from tests.support.real.mounts import RCLONE, is_mounted, mounted
+from tests.support.real.mounts import is_mounted, mounted
 from tests.support.waiting import wait_for
 
+RCLONE = Path(
+    os.environ.get("HDFSD_RCLONE") or Path(__file__).parents[2] / ".hadoop/rclone/bin/rclone"
+)
 LARGE_BYTES, LARGE_FILES = 512 << 20, 2
 WARM_BYTES = 4 * LARGE_BYTES
 SETTLE_S = 1.5

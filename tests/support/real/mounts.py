@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import subprocess
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -10,10 +9,6 @@ from pathlib import Path
 
 from tests.support.real.commands import HDFSD
 from tests.support.real.processes import Process
-
-RCLONE = Path(
-    os.environ.get("HDFSD_RCLONE") or Path(__file__).parents[3] / ".hadoop/rclone/bin/rclone"
-)
 
 
 def is_mounted(directory: Path) -> bool:

@@ -38,7 +38,6 @@ RUN_ELSEWHERE = {
     "operators/upgrades": ("on node", "operations/test_package_life.py"),
     "operators/backup": ("once|regularly|first|on each|on the kms", "metadata/test_backup.py"),
     "operators/mirror": ("first|after|when", "copies/test_mirror.py"),
-    "users/mount": ("serve", "mount/test_gateways.py"),
     "operators/tls": ("openssl|keytool", "tls_page.py"),
 }
 """The first comments of the blocks that another file of tests/system runs, and that file."""
