@@ -24,6 +24,7 @@ from stat import S_ISDIR
 from hdfsd.base import uris
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.loopback_site import loopback_defaults
 from hdfsd.config.nameservices import WILDCARDS
 from hdfsd.io import resolver
 from hdfsd.io.java_addresses import LOOK_UPS_AT_ONCE
@@ -135,6 +136,7 @@ def read_configuration(
     if last is not None:
         texts += _file_and_variables(directory, last)
     conf = _parsed(texts, chosen, overrides)
+    conf = conf.with_defaults(loopback_defaults(conf))
     for key, entry in conf.set_keys():
         if key.lower().startswith(MOUNT_TABLES) and not key.startswith(MOUNT_TABLES):
             _warn_once(f"{key} ({entry.place}) has no effect: write {MOUNT_TABLES} in lower case")
