@@ -18,6 +18,8 @@ from hdfsd.io.process.code_copy import run_from_copy
 from hdfsd.io.site import configuration_of, generic_options
 from hdfsd.mount.options import MountOptions
 
+log = logging.getLogger(__name__)
+
 SYNTAX = Syntax(
     Option("-f", alias="--foreground"),
     Option("-o", Argument("OPTION,..."), repeated=True),
@@ -30,7 +32,6 @@ _OPTIONS = {
     "cache=1s": "how long names and attributes are cached",
     "timeout=60s": "how long a request waits for the cluster",
     "rewrite_limit=64m": "the largest file whose bytes can be overwritten",
-    "lazy_sync": "never wait for disks at the end of a block; fsync may then miss earlier blocks",
     "conf=DIR": "the site files, instead of $HADOOP_CONF_DIR",
     "hdfs_user=NAME": "the user without Kerberos, instead of $HADOOP_USER_NAME",
     "keytab=FILE,principal=NAME": "the login with Kerberos, instead of a ticket",
@@ -54,6 +55,8 @@ def main(arguments: Sequence[str]) -> int:
         print(USAGE, file=sys.stderr)
         return 2
     options = MountOptions.parse(line.all("-o"))
+    for option in sorted(options.retired):
+        log.warning("-o %s no longer has an effect", option)
     os.environ.update(options.environment)
     # The mount changes to the root directory, and a keytab is read again for each new ticket.
     for name in filter(os.environ.get, ("HADOOP_CONF_DIR", "KRB5KEYTAB")):

@@ -15,7 +15,6 @@ from hdfsd.mount.options import MountOptions
 from hdfsd.mount.reader import Reader
 from hdfsd.mount.remote import Remote
 from hdfsd.mount.tree import InodeTree
-from hdfsd.mount.write_back import WriteBack
 
 
 @dataclass(slots=True, eq=False)
@@ -77,8 +76,8 @@ class FileDescriptor:
 class DescriptorTable:
     """The descriptors by their numbers. To add or remove one, a caller holds its file's lock."""
 
-    def __init__(self, tree: InodeTree, options: MountOptions, write_back: WriteBack) -> None:
-        self._tree, self._options, self._write_back = tree, options, write_back
+    def __init__(self, tree: InodeTree, options: MountOptions) -> None:
+        self._tree, self._options = tree, options
         self._open: dict[int, FileDescriptor] = {}
         self._by_inode: dict[Inode, tuple[FileDescriptor, ...]] = {}
         self._numbers = itertools.count(1)
@@ -99,7 +98,7 @@ class DescriptorTable:
     def add(self, user: Clusters, flags: int, inode: Inode, status: FileStatus) -> FileDescriptor:
         file = self.file_of(inode)
         if file is None or file.failure is not None:
-            file = SharedFile(self._tree, inode, user, status, self._options, self._write_back)
+            file = SharedFile(self._tree, inode, user, status, self._options)
         added = FileDescriptor(next(self._numbers), flags, file, Opening(user))
         file.openings.append(added.opening)
         self._open[added.number], self._by_inode[inode] = added, (*self.of(inode), added)

@@ -31,7 +31,6 @@ from hdfsd.mount.rewrite import Rewrite
 from hdfsd.mount.rules import Way
 from hdfsd.mount.time_limit import within
 from hdfsd.mount.tree import InodeTree
-from hdfsd.mount.write_back import FileKey, WriteBack
 
 BUFFER_BYTES = 2 << 20
 POLL_S = 0.1
@@ -61,9 +60,8 @@ class SharedFile:
         user: Clusters,
         status: FileStatus,
         options: MountOptions,
-        write_back: WriteBack,
     ) -> None:
-        self._tree, self._options, self._write_back = tree, options, write_back
+        self._tree, self._options = tree, options
         self.inode, self.lock = inode, tree.lock_of(inode)
         remote = tree.remote(status.path, user)
         self.cluster, self.is_found_by_id = remote.hdfs.uri, remote.is_found_by_id(status)
@@ -87,7 +85,7 @@ class SharedFile:
         return self.inode.file_id
 
     @property
-    def key(self) -> FileKey:
+    def key(self) -> tuple[str, int]:
         return self.cluster, self.file_id
 
     @property
@@ -146,7 +144,6 @@ class SharedFile:
 
     def begin(self, remote: Remote, writer: FileWriter) -> None:
         """Takes over the writer of a file that was just created or reopened."""
-        writer.defer_syncs(partial(self._write_back.add, self.key))
         self._upload = remote.session.upload(remote.path, writer)
 
     def only_buffers(self, by: Opening, offset: int, size: int) -> bool:
@@ -244,7 +241,7 @@ class SharedFile:
                 remote.hdfs.reopen,
                 remote.path,
                 new_block=bool(self.last_status.erasure_coding),
-                syncs_blocks=self._options.syncs_blocks,
+                syncs_blocks=True,
             )
             self.begin(remote, within(self._options.timeout_s, partial(remote.as_writer, reopen)))
             # Another client may have appended until now, so the length is read again.
@@ -280,12 +277,12 @@ class SharedFile:
             within(self._options.timeout_s, partial(self._upload.run, work))
 
     def sync(self) -> None:
-        """Returns when all bytes are on the disks of their DataNodes, and visible to readers."""
+        """Returns when all bytes are on the disks of their DataNodes, and visible to readers.
+        A sync reaches only the last block, so the mount syncs every earlier one at its end."""
         if self._upload is None or self.last_status.erasure_coding:
             self.finish()  # Only closing a striped file writes its last stripe.
         else:
             self._send(partial(FileWriter.flush, sync=True), FileWriter.update_length)
-        self._write_back.sync(self.key, self.remote(self._writer).path)
 
     def finish(self) -> None:
         """Closes the file in HDFS. A later write opens it again."""

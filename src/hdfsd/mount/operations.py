@@ -26,7 +26,6 @@ from hdfsd.mount.options import MountOptions
 from hdfsd.mount.rewrite import require_rights
 from hdfsd.mount.tree import InodeTree
 from hdfsd.mount.users import Users
-from hdfsd.mount.write_back import WriteBack
 
 log = logging.getLogger(__name__)
 
@@ -41,8 +40,7 @@ class OpenReply(NamedTuple):
 class FileOperations:
     def __init__(self, users: Users, tree: InodeTree, options: MountOptions) -> None:
         self._tree, self._options = tree, options
-        self._write_back = WriteBack(options.timeout_s)
-        self.descriptors = DescriptorTable(tree, options, self._write_back)
+        self.descriptors = DescriptorTable(tree, options)
         self.attributes = InodeAttributes(users, tree, self.descriptors, options.timeout_s)
         self.names = Names(tree, self.descriptors, self.attributes)
         self._has_lost_bytes = False
@@ -65,7 +63,7 @@ class FileOperations:
 
     def _create(self, user: Clusters, parent: Inode, name: str, mode: int, flags: int) -> OpenReply:
         remote = self._tree.remote(self._tree.whole(parent, name), user)
-        how = FLAGS["CREATE"] | (FLAGS["SYNC_BLOCK"] if self._options.syncs_blocks else 0)
+        how = FLAGS["CREATE"] | FLAGS["SYNC_BLOCK"]
         with self._tree.changing():
             writer = remote.hdfs.create(remote.path, NewFile(how, mode, mode, create_parent=False))
 
@@ -215,5 +213,4 @@ class FileOperations:
             self._flush_unasked(descriptor)
             with suppress(OSError, HdfsdError):
                 self.release(descriptor)
-        self._write_back.close()
         return not self._has_lost_bytes

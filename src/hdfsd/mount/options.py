@@ -37,8 +37,8 @@ class MountOptions:
     cache_s: float = 1.0
     timeout_s: float = 60.0
     rewrite_bytes_max: int = 64 << 20
-    syncs_blocks: bool = True
-    """Whether a block is synced at its end if it does not qualify for a later sync."""
+    retired: set[str] = field(default_factory=set)
+    """The given options of earlier releases, which no longer have an effect."""
 
     @property
     def is_shared(self) -> bool:
@@ -56,7 +56,7 @@ class MountOptions:
             elif name in _VARIABLES and value:
                 found.environment[_VARIABLES[name]] = value
             elif option == "lazy_sync":
-                found.syncs_blocks = False
+                found.retired.add(option)
             elif name == "cache":
                 found.cache_s = _number(option, _duration_ms, 0, TIME_MAX_MS) / 1000
             elif name == "timeout":

@@ -10,10 +10,11 @@ GiB. A shared `mmap` fails with ENODEV if the file can't be replaced, or exceeds
 
 from __future__ import annotations
 
+import errno
 import posixpath
 import secrets
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
@@ -31,6 +32,8 @@ from hdfsd.mount.options import MountOptions
 from hdfsd.mount.remote import Remote
 from hdfsd.mount.rules import require_unchanged
 from hdfsd.mount.time_limit import started, within
+from hdfsd.wire.messages import client_namenode
+from hdfsd.wire.storage_policies import POLICY_BY_ID
 
 RULES = Rules(kept=frozenset(Kept) - {Kept.TIMES, Kept.CHECKSUM_TYPE}, syncs_blocks=True)
 PIECES_PER_STEP = 16
@@ -50,6 +53,8 @@ class Rewrite:
         self._original, self._limit_s = original, limit_s
         # Many programs ignore an error of `close`, so missing rights must fail the write itself.
         require_rights(remote, original)
+        if (policy := POLICY_BY_ID.get(original.storage_policy)) and policy.copy_on_create_file:
+            raise OSError(errno.EOPNOTSUPP, f"HDFS gives no lease for a file with {policy.name}")
         self._file = tempfile.TemporaryFile()  # noqa: SIM115 - `close` closes it
         if length:
             opened = within(limit_s, partial(remote.hdfs.open_ranges, remote.path))
@@ -83,8 +88,18 @@ class Rewrite:
             return HandleAttributes(RULES, source, status, target)
 
         new = replace(attributes().new_file(), create_parent=False)
+        policy = POLICY_BY_ID.get(self._original.storage_policy)
+
+        def place_like_original() -> None:
+            if policy and hdfs.status(temporary).storage_policy != self._original.storage_policy:
+                request = client_namenode.SetStoragePolicyRequestProto(
+                    src=temporary, policyName=policy.name
+                )
+                hdfs.call_active("setStoragePolicy", request)
+
         try:
-            self._send(remote.session.upload(temporary, hdfs.create(temporary, new)))
+            upload = remote.session.upload(temporary, hdfs.create(temporary, new))
+            self._send(upload, place_like_original)
             written = hdfs.status(temporary)
             with _excluding_writers(remote):
                 attributes().apply(written)
@@ -96,13 +111,14 @@ class Rewrite:
             raise
         return written
 
-    def _send(self, upload: Upload) -> None:
+    def _send(self, upload: Upload, begin: Callable[[], None]) -> None:
         try:
+            begin()
             self._file.seek(0)
             for chunk in chunks_of(self._file):
                 within(self._limit_s, partial(upload.run, partial(_write, chunk)))
             within(self._limit_s, upload.close)
-        except OSError:
+        except (HdfsdError, OSError):
             started(partial(upload.close, complete=False))
             raise
 

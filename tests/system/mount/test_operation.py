@@ -14,10 +14,14 @@ import pytest
 
 from hdfsd.testing import Cluster
 from tests.soak.seeds import soak_after
-from tests.support.real.commands import output_of, run_hdfsd
+from tests.support.real.commands import HDFSD, output_of, run_hdfsd
+from tests.support.real.deployments import SingleSite
+from tests.support.real.loop_disks import LoopDisks
 from tests.support.real.mini_cluster import PATIENT
 from tests.support.real.mounts import is_mounted, mounted, shell
-from tests.support.waiting import PATIENCE_S
+from tests.support.real.processes import Process
+from tests.support.real.trees import contents, root_of
+from tests.support.waiting import PATIENCE_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.usefixtures("fuse")]
 
@@ -80,30 +84,39 @@ def test_a_failed_mount_says_why(hdfs_cluster: Cluster, tmp_path: Path) -> None:
     assert (done.returncode, b"/missing is not a directory" in done.stderr) == (1, True)
 
 
-def test_fsync_reaches_the_blocks_of_a_closed_file(hdfs_cluster: Cluster, tmp_path: Path) -> None:
-    top, write = tmp_path / "top", "head -c 3M /dev/zero >"
-    with mounted(hdfs_cluster.env, "/", top, "dfs.blocksize=1m"):
-        shell(f"{write}cut; {write}cut; truncate -s 1500K cut; echo >>cut; sync cut", top)
-        shell(f"{write}lost", top)
-        hdfs_cluster.datanodes[0].lose_replica("/lost")
-        assert "Input/output error" in shell("sync lost", top, fails=True)
-        output_of(run_hdfsd("dfs", "-truncate", "0", "/lost", env=hdfs_cluster.env))
-        shell("sync lost", top)
-
-
 @pytest.mark.soak
-def test_fsync_follows_a_block_to_its_new_datanode(tmp_path: Path) -> None:
-    with (
-        Cluster(journalnodes=1, datanodes=2, settings=PATIENT, timeout=PATIENCE_S) as cluster,
-        mounted(cluster.env, "/", top := tmp_path / "top", "dfs.replication=1"),
-    ):
-        first, second = cluster.datanodes
-        second.kill()
-        shell("head -c 1M /dev/zero >file", top)
-        second.start()
-        output_of(run_hdfsd("dfs", "-setrep", "-w", "2", "/file", env=cluster.env))
-        first.kill()
-        assert shell("sync file; wc -c <file", top) == "1048576\n"
+def test_closed_and_synced_files_survive_datanodes_that_do_not_sync_by_themselves(
+    loop_disks: LoopDisks, tmp_path: Path
+) -> None:
+    """Hadoop's DataNodes are like that by default. The option of earlier releases is accepted."""
+    disk, top, data = loop_disks.add(tmp_path / "data"), tmp_path / "top", os.urandom(2500 << 10)
+    keys = {"dfs.datanode.synconclose": "false", "dfs.blocksize": "1m", "dfs.replication": 1}
+    with SingleSite(tmp_path, keys) as site:
+
+        def start_datanode() -> Process:
+            command = [*loop_disks.enter, *HDFSD, "--config", site.conf_dir, "datanode"]
+            process = site.processes.start("datanode", command)
+            process.wait_for_port(site.ports["datanode"])
+            return process
+
+        site.create()
+        datanode = start_datanode()
+        with root_of(site.conf_dir) as root:
+            wait_for("the DataNode", lambda: root.hdfs.capacity().remaining)
+            disk.sync()
+            with mounted({}, "/", top, f"conf={site.conf_dir},lazy_sync") as mount:
+                (top / "closed").write_bytes(data)
+                file = os.open(top / "synced", os.O_WRONLY | os.O_CREAT)
+                os.write(file, data)
+                os.fsync(file)
+                mount.kill()
+                with suppress(OSError):
+                    os.close(file)
+            assert "lazy_sync no longer has an effect" in mount.output()
+            loop_disks.cut_power([datanode])
+            start_datanode()
+            site.must("debug", "recoverLease", "-path", "/synced", "-retries", "10")
+            assert (contents(root) == {"closed": data, "synced": data}) is True
 
 
 def test_a_mount_table(hdfs_cluster: Cluster, tmp_path: Path) -> None:

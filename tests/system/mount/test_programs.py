@@ -151,6 +151,16 @@ def test_a_small_file_is_rewritten_and_a_large_one_is_left_alone(top: Path) -> N
             assert mapped[:] == DATA
 
 
+def test_a_rewrite_keeps_the_storage_policy(hdfs_cluster: Cluster, top: Path) -> None:
+    (top / "plain/fast").write_text("old")
+    must(hdfs_cluster, "storagepolicies -setStoragePolicy -path /plain/fast -policy ONE_SSD")
+    assert shell("printf O 1<>fast; cat fast", top / "plain") == "Old"
+    assert "ONE_SSD" in must(hdfs_cluster, "storagepolicies -getStoragePolicy -path /plain/fast")
+    must(hdfs_cluster, f"dfs -put -l {__file__} /plain/lazy")
+    must(hdfs_cluster, "dfs -chown ann /plain/lazy")
+    assert "not supported" in shell("printf O 1<>lazy", top / "plain", fails=True)
+
+
 def test_a_mapping_above_the_limit_is_stored(hdfs_cluster: Cluster, top: Path) -> None:
     expected = bytearray(len(DATA) + 1)
     for mode, at in (("w+", 0), ("r+", -1)):

@@ -11,7 +11,7 @@ from hdfsd.mount.options import MountOptions
 def test_the_options_of_a_line_in_fstab() -> None:
     line = "rw,_netdev,x-systemd.requires=a,conf=/c,cache=500ms,dfs.replication=2,dev,suid"
     assert MountOptions.parse([line, "ro,timeout=5,rewrite_limit=1K,lazy_sync"]) == MountOptions(
-        {"ro"}, {"HADOOP_CONF_DIR": "/c"}, {"dfs.replication": "2"}, 0.5, 5, 1024, False
+        {"ro"}, {"HADOOP_CONF_DIR": "/c"}, {"dfs.replication": "2"}, 0.5, 5, 1024, {"lazy_sync"}
     )
 
 
