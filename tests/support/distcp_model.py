@@ -191,19 +191,20 @@ class _CopyRun:
     def _may_fail(self) -> bool:
         paths, case = [path for path, _, _ in self.wanted], self.case
         is_denied = any(self._is_unreadable(source.path) for _, source, _ in self.offered)
+        is_taken = any(self.before.get(path, data) != data for path, _, data in self.wanted)
         return (
             self.target.path != "/w/t"
             or len(set(paths)) < len(paths)
             or _kinds_clash([*self.before.items(), *((p, data) for p, _, data in self.offered)])
             or (is_denied and "-i" not in case.flags)
-            or ("-direct" in case.flags and not case.mode)
+            or (not case.mode and ("-direct" in case.flags or is_taken))
         )
 
     def _expected(self) -> Tree:
         tree = {path: data for path, data in self.before.items() if self._stays(path)}
         for path, source, data in self.wanted:
             is_read = not self._is_unreadable((source.parent if data is None else source).path)
-            if is_read and (self.merges or path not in tree):
+            if is_read:
                 tree[path] = data
             elif not self._is_unreadable(source.parent.path) and "/" in path:
                 tree[posixpath.dirname(path)] = None

@@ -53,8 +53,7 @@ class FileCopier:
                 action = Action.COPY
             if action is Action.COPY:
                 self._copy_with_retries(source, status, target, present)
-            elif self._rules.update or not source.is_raw:
-                # A raw file's attributes include its key, which fits only the same stored bytes.
+            else:
                 unchanged = present if action is Action.SKIP else None
                 Attributes(self._rules, source, status, target).apply(unchanged)
         if present is not None and action is not Action.COPY:
@@ -64,17 +63,25 @@ class FileCopier:
     def _choose(
         self, source: Place, status: FileStatus, target: Place, present: FileStatus
     ) -> Action:
-        rules = self._rules
-        if rules.may_be_unfinished(status, present) and not target.handle.writes_atomically:
-            raise HdfsdError(f"{target} is shorter and may be unfinished; -update replaces it")
-        if not rules.update:
-            return Action.COPY if rules.overwrite else Action.SKIP
-        if status.length == present.length and f"/{SNAPSHOT_DIRECTORY}/" not in source.path:
+        if self._rules.overwrite:
+            return Action.COPY
+        action = self._compare(source, status, target, present)
+        if not (self._rules.update or action is Action.SKIP):
+            raise HdfsdError(f"{target} exists and has other bytes; -update replaces it")
+        return action
+
+    def _compare(
+        self, source: Place, status: FileStatus, target: Place, present: FileStatus
+    ) -> Action:
+        """Returns what would make an existing target equal to its source."""
+        rules, ours, theirs = self._rules, source.handle, target.handle
+        if status.length <= present.length and f"/{SNAPSHOT_DIRECTORY}/" not in source.path:
             with reading():
-                status = replace(status, length=source.handle.readable_length(status))
+                status = replace(status, length=ours.readable_length(status))
         action = rules.action_if_equal(status, present)
         if action is Action.APPEND and is_linked(target):
             return Action.COPY  # An append would also change the other file, which may be a source.
+        # A raw file's attributes include its key, which fits only the same stored bytes.
         if action is Action.COPY or not (rules.verify or source.is_raw):
             return action
         needs_download = is_foreign(str(source)) or is_foreign(str(target))
@@ -82,16 +89,17 @@ class FileCopier:
         if action is Action.SKIP and needs_download and rules.trusts_times and is_newer:
             return action
         is_plain = not (status.is_encrypted or present.is_encrypted or source.is_raw)
-        if action is Action.SKIP and is_plain and source.handle.matches_without_crc(target.handle):
-            return action
-        with reading():
-            crc = source.handle.crc(present.length)
         with suppress(IOFault):  # A target whose blocks are lost is replaced.
-            handle = target.handle
-            if crc is not None and not handle.is_being_written():
-                if handle.crc(present.length) == crc:
-                    self._crc, self._length = crc, present.length
+            if theirs.is_being_written():
+                return Action.COPY
+            if action is Action.SKIP and (is_plain or needs_download):
+                if theirs.proves_equality(ours) or ours.proves_equality(theirs):
                     return action
+            with reading():
+                crc = ours.crc(present.length)
+            if crc is not None and theirs.crc(present.length) == crc:
+                self._crc, self._length = crc, present.length
+                return action
         return Action.COPY
 
     def _append(self, source: Place, status: FileStatus, target: Place) -> bool:

@@ -76,9 +76,9 @@ class Handle(ABC):
     def is_being_written(self) -> bool:
         return False
 
-    def matches_without_crc(self, other: Handle) -> bool:
-        """Returns whether a cheaper way than `crc` shows that two unencrypted files are equal.
-        False means unknown, so the caller must then compare CRCs."""
+    def proves_equality(self, other: Handle) -> bool:
+        """Returns whether a cheaper way than `crc` shows that another file of the same length is
+        equal. False means unknown, so the caller must then compare CRCs."""
         return False
 
     def crc(self, length: int) -> int | None:
@@ -180,6 +180,10 @@ class WebHandle(ClusterHandle):
     def write(self, chunks: Iterator[bytes], new: NewFile) -> None:
         self.filesystem.upload(self.path, chunks, new)
 
+    def is_being_written(self) -> bool:
+        """Notices only a writer that has flushed bytes, because WebHDFS has no call for this."""
+        return self.filesystem.length(self.path) != self.filesystem.status(self.path).length
+
 
 class HdfsHandle(ClusterHandle):
     supported = frozenset(Kept)
@@ -197,12 +201,10 @@ class HdfsHandle(ClusterHandle):
     def is_being_written(self) -> bool:
         return not self.filesystem.is_closed(self.path)
 
-    def matches_without_crc(self, other: Handle) -> bool:
-        """Compares the MD5 checksums if `crc` would have to read the data from old DataNodes.
-        These checksums match only if the sizes of blocks and chunks are equal too."""
-        if isinstance(other, HdfsHandle) and (
-            self.filesystem.lacks_composite_crc or other.filesystem.lacks_composite_crc
-        ):
+    def proves_equality(self, other: Handle) -> bool:
+        """Compares the MD5 checksums of two unencrypted files, if `crc` would have to read the data
+        from old DataNodes. They match only if the sizes of blocks and chunks are equal too."""
+        if isinstance(other, HdfsHandle) and self.filesystem.lacks_composite_crc:
             with suppress(RemoteFault):
                 found = self.filesystem.checksum(self.path)
                 return found is not None and found == other.filesystem.checksum(other.path)

@@ -68,7 +68,7 @@ class Rules:
     """Whether the target loses the extended attributes that its source lacks."""
     syncs_blocks: bool = False
     """Whether a file in HDFS counts as written only when it is on the disks of its DataNodes."""
-    trusts_times: bool = True
+    trusts_times: bool = False
     """Whether a file in an object store counts as current if it is newer than its source."""
     filters: tuple[re.Pattern[str], ...] = ()
     stand_in: tuple[str, str] | None = None
@@ -103,15 +103,15 @@ class Rules:
         source that fails half-way, so only an atomic write may replace it directly."""
         return self.direct and (present is None or is_atomic)
 
-    def may_be_unfinished(self, source: FileStatus, target: FileStatus) -> bool:
-        """Returns whether a target may be the partial file of a killed `-direct` run, which this
-        run would skip without comparing it."""
-        return self.direct and not (self.update or self.overwrite) and target.length < source.length
-
     def action_if_equal(self, source: FileStatus, target: FileStatus) -> Action:
-        """Returns what `-update` does with a target whose bytes equal the source's first bytes."""
-        has_blocks = source.file_id and target.file_id
-        if Kept.BLOCK_SIZE in self.kept and has_blocks and source.block_size != target.block_size:
+        """Returns what a target needs whose bytes equal the source's first bytes."""
+        keeps_size = self.update and Kept.BLOCK_SIZE in self.kept
+        if (
+            keeps_size
+            and source.file_id
+            and target.file_id
+            and source.block_size != target.block_size
+        ):
             return Action.COPY
         if target.length == source.length:
             return Action.SKIP

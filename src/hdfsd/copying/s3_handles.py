@@ -12,9 +12,11 @@ from contextlib import closing, nullcontext, suppress
 from itertools import chain
 from typing import Any
 
-from hdfsd.base.errors import HdfsdError, IOFault
+import google_crc32c
+
+from hdfsd.base.errors import HdfsdError, IOFault, RemoteFault
 from hdfsd.client.new_file import NewFile
-from hdfsd.copying import object_keys
+from hdfsd.copying import object_keys, object_sums
 from hdfsd.copying.fsspec_handles import FsspecHandle, library_errors, status_of
 from hdfsd.copying.handles import Handle, StrayKeys
 from hdfsd.copying.object_keys import prefix_of
@@ -22,8 +24,6 @@ from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.fs.local_filesystem import CHUNK_BYTES
 
 S3_ROOTS = ("s3://", "s3a://")
-WHOLE_COPY_BYTES_MAX = 150 << 20
-"""The size above which the server copies an object in parts, as with s3fs."""
 Fields = dict[str, Any]
 
 
@@ -34,6 +34,8 @@ class S3Handle(FsspecHandle):
         super().__init__(root, path)
         self._bucket = self._files.split_path(self.path)[0]
         self._key = self.path.lstrip("/")[len(self._bucket) + 1 :]
+        self._crc = self._length = 0
+        """The checksum and the length of the data that `write` has received."""
 
     @library_errors()
     def status(self) -> FileStatus | None:
@@ -85,18 +87,51 @@ class S3Handle(FsspecHandle):
             raise IOFault(f"s3://{self.path} was replaced while it was read")
         return data
 
+    def proves_equality(self, other: Handle) -> bool:
+        # The comparison of CRCs meets the same errors, and reports them.
+        with suppress(RemoteFault, OSError), library_errors():
+            head = self._call("head_object", self._key)
+            crc, tag = object_sums.noted_crc(head), object_sums.md5_tag_in(head)
+            if isinstance(other, S3Handle):
+                theirs = other._call("head_object", other._key)
+                has_same_crc = crc is not None and crc == object_sums.noted_crc(theirs)
+                return has_same_crc or (tag is not None and tag == object_sums.md5_tag_in(theirs))
+            if crc is not None:
+                return crc == other.crc(head["ContentLength"])
+            if tag is not None:
+                first = self._call("head_object", self._key, PartNumber=1) if "-" in tag else {}
+                return tag == object_sums.tag_of(other.read(), first.get("ContentLength", 0))
+        return False
+
     @library_errors()
     def write(self, chunks: Iterator[bytes], new: NewFile) -> None:
-        size = object_keys.part_bytes(self.expected_length, self._files.default_block_size)
-        parts = _parts(chunks, size)
+        parts = _parts(self._counted(chunks), size := self._part_bytes())
         if len(first := next(parts, b"")) < size:
-            self._call("put_object", self._key, Body=first)
+            self._call(
+                "put_object", self._key, Body=first, **self._note(object_sums.tag_of([first]))
+            )
         else:
             self._assemble("upload_part", ({"Body": part} for part in chain([first], parts)))
 
-    def _assemble(self, method: str, requests: Iterable[Fields]) -> None:
+    def _counted(self, chunks: Iterator[bytes]) -> Iterator[bytes]:
+        self._crc = self._length = 0
+        for chunk in chunks:
+            self._crc = google_crc32c.extend(self._crc, chunk)
+            self._length += len(chunk)
+            yield chunk
+
+    def _part_bytes(self) -> int:
+        return object_keys.part_bytes(self.expected_length, self._files.default_block_size)
+
+    def _note(self, tag: str) -> Fields:
+        """Returns the metadata for the data that `write` has received, beside the user's own."""
+        own = self._files.s3_additional_kwargs.get("Metadata", {})
+        return {"Metadata": own | object_sums.note_of(self._crc, self._length, tag)}
+
+    def _assemble(self, method: str, requests: Iterable[Fields], **fields: Any) -> None:
         """Creates the object from parts. After a failure, the old object stays."""
-        upload = {"UploadId": self._call("create_multipart_upload", self._key)["UploadId"]}
+        begun = self._call("create_multipart_upload", self._key, **fields)
+        upload = {"UploadId": begun["UploadId"]}
         parts = []
         try:
             for number, request in enumerate(requests, 1):
@@ -135,16 +170,15 @@ class S3Handle(FsspecHandle):
 
     @library_errors()
     def move(self, target: Handle, *, overwrite: bool = False) -> None:
-        """Renames a file."""
+        """Renames the file that `write` has written. The same parts give the same ETag."""
         assert isinstance(target, S3Handle)
-        length = self._call("head_object", self._key)["ContentLength"]
-        size = object_keys.part_bytes(length, self._files.default_block_size)
         source = {"CopySource": {"Bucket": self._bucket, "Key": self._key}}
-        if length <= WHOLE_COPY_BYTES_MAX:
+        if self._length < (size := self._part_bytes()):
             target._call("copy_object", target._key, **source)
         else:
-            parts = ({**source, "CopySourceRange": span} for span in _ranges(0, length, size))
-            target._assemble("upload_part_copy", parts)
+            note = self._note(object_sums.tag_in(self._call("head_object", self._key)))
+            parts = ({**source, "CopySourceRange": span} for span in _ranges(0, self._length, size))
+            target._assemble("upload_part_copy", parts, **note)
         self.discard()
 
     @library_errors()

@@ -118,8 +118,8 @@ def test_the_tools_of_a_migration(
     files.write("/other", iter([b"other"]), overwrite=False)
     one, same, other = (HdfsHandle(files, path) for path in ("/a/f", "/b/f", "/other"))
     assert one.crc(5) == same.crc(5) != other.crc(5)
-    assert one.matches_without_crc(same)
-    assert not one.matches_without_crc(other)
+    assert one.proves_equality(same)
+    assert not one.proves_equality(other)
     copy_and_mirror_twice(old.conf, files.uri, tmp_path)
 
 

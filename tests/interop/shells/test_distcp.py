@@ -39,7 +39,7 @@ LINES = (
     "@/src/* @/dst",
     "@/src @/other @/new",
     "@/src/a @/new/file",
-    "@/src/a @/dst",
+    "@/src/sub/x.tmp @/dst/sub",
     "@/src/a @/dst/extra",
     "-update -p @/src @/other @/dst",
     "-update -pugp -updateRoot @/src @/dst",

@@ -104,8 +104,8 @@ def test_checksums_are_compared_across_layouts(hdfs_cluster: Cluster, top: Place
     assert f"{top.path}-raw/zone" in run("crypto -listZones")
     assert "512CRC32\t" in run("dfs -checksum @-raw/crc32/a")
     put(top, {"zone/a": b"other"})
-    for options, data in (("", b"first"), ("-update -skipcrccheck", b"other")):
-        run(f"distcp {options} /.reserved/raw@/zone/a /.reserved/raw@-raw/zone")
+    for options, code, data in (("", 25, b"first"), ("-update -skipcrccheck", 0, b"other")):
+        run(f"distcp {options} /.reserved/raw@/zone/a /.reserved/raw@-raw/zone", code)
         assert contents(top.at(f"{top.path}-raw/zone"))["a"] == data
 
 

@@ -123,7 +123,6 @@ def world(tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:
         options = {"endpoint_url": url, "default_block_size": PART_BYTES}
         patch.setitem(fsspec.config.conf, "s3", options)
         patch.setattr(object_keys, "PARTS_MAX", PARTS_MAX)
-        patch.setattr("hdfsd.copying.s3_handles.WHOLE_COPY_BYTES_MAX", PART_BYTES)
         command = [sys.executable, "-m", "moto.server", "-H", "127.0.0.1", "-p", str(port)]
         with Process(command, top / "moto.log") as server:
             server.wait_for_port(port)
@@ -145,7 +144,7 @@ def distcp(*words: str, calls_max: int = sys.maxsize) -> tuple[int, str]:
 
     with pytest.MonkeyPatch.context() as patch, redirect_stdout(output), redirect_stderr(output):
         patch.setattr(S3FileSystem, "call_s3", limited)
-        code = main(["-Ddistcp.update.modification.time=false", "-m", "1", *words])
+        code = main(["-m", "1", *words])
     return code, output.getvalue()
 
 
@@ -317,6 +316,44 @@ def test_the_model_finds_a_planted_bug(
         monkeypatch.setattr(owner, name, member)
     with pytest.raises(AssertionError, match=complaint):
         search(world, model, 300)
+
+
+@pytest.mark.parametrize("uploader", ["-update", "-update -direct", "another program"])
+def test_an_update_downloads_only_what_may_differ(
+    world: World, monkeypatch: pytest.MonkeyPatch, uploader: str
+) -> None:
+    files = {"empty": b"", "small": b"old", "one part": b"12345678", "parts": bytes(range(20))}
+    world.renew(files if uploader == "another program" else {}, files)
+    twin = f"s3://{world.bucket}/d/twin"
+    if uploader != "another program":
+        assert distcp(*uploader.split(), world.local, world.remote)[0] == 0
+    assert distcp(f"{world.remote}/small", twin)[0] == 0
+    with monkeypatch.context() as patch:
+        patch.setattr(S3Handle, "read", lambda *_: pytest.fail("an object was downloaded"))
+        for sides in ((world.local, world.remote), (f"{world.remote}/small", twin)):
+            assert distcp("-update", *sides)[1].startswith("0 copied")
+        assert "0 copied, 1 skipped" in distcp("-update", twin, f"{world.local}/small")[1]
+    world.client.delete_object(Bucket=world.bucket, Key="d/twin")
+
+    changed = {name: data[::-1] for name, data in files.items()}
+    for name, data in changed.items():
+        (world.directory / name).write_bytes(data)
+        os.utime(world.directory / name, (1, 1))
+    trusting = "-Ddistcp.update.modification.time=true"
+    assert "0 copied, 4 skipped" in distcp(trusting, "-update", world.local, world.remote)[1]
+    assert "3 copied, 1 skipped" in distcp("-update", world.local, world.remote)[1]
+    assert world.objects() == changed
+
+
+def test_a_stored_checksum_does_not_outlive_its_bytes(world: World) -> None:
+    world.renew({}, {"f": b"ours"})
+    assert distcp("-update", world.local, world.remote)[0] == 0
+    named = {"Bucket": world.bucket, "Key": "d/f"}
+    metadata = world.client.head_object(**named)["Metadata"]
+    assert metadata
+    world.client.put_object(**named, Body=b"EDIT", Metadata=metadata)
+    assert distcp("-update", world.local, world.remote)[0] == 0
+    assert world.objects() == {"f": b"ours"}
 
 
 def test_keys_that_are_no_paths_are_named(world: World) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 import pytest
@@ -25,14 +26,17 @@ def test_an_unreadable_source_spares_its_copy(
     assert not list(tmp_path.glob(".distcp*"))
 
 
-def test_the_rest_of_a_killed_run_does_not_pass_for_a_copy(tmp_path: Path) -> None:
+@pytest.mark.parametrize("scheme", ["file", "local"])
+@pytest.mark.parametrize("found", ["wh", "WHOLE"])
+def test_other_bytes_do_not_pass_for_a_copy(tmp_path: Path, scheme: str, found: str) -> None:
     (tmp_path / "f").write_text("whole")
+    os.utime(tmp_path / "f", (1, 1))
     (tmp_path / "copy").mkdir()
-    (tmp_path / "copy/f").write_text("wh")
-    words = ["-direct", f"file://{tmp_path}/f", f"file://{tmp_path}/copy"]
-    assert main(words) == 25
-    assert main(["-update", *words]) == 0
-    assert (tmp_path / "copy/f").read_text() == "whole"
+    (tmp_path / "copy/f").write_text(found)
+    words = [f"file://{tmp_path}/f", f"{scheme}://{tmp_path}/copy"]
+    assert (main(words), (tmp_path / "copy/f").read_text()) == (25, found)
+    assert (main(["-update", *words]), (tmp_path / "copy/f").read_text()) == (0, "whole")
+    assert main(words) == 0
 
 
 def test_a_copy_with_the_name_of_a_checksum_file_is_reported(

@@ -36,7 +36,8 @@ def test_where_a_source_lands(
     ("rules", "target", "action"),
     [
         (Rules(), replace(FILE, block_size=1024), Action.SKIP),
-        (Rules(kept=frozenset({Kept.BLOCK_SIZE})), replace(FILE, block_size=1024), Action.COPY),
+        (Rules(kept=frozenset(Kept)), replace(FILE, block_size=1024), Action.SKIP),
+        (Rules(update=True, kept=frozenset(Kept)), replace(FILE, block_size=1024), Action.COPY),
         (Rules(), replace(FILE, length=5), Action.COPY),
         (Rules(append=True), replace(FILE, length=5), Action.APPEND),
         (Rules(append=True), replace(FILE, length=11), Action.COPY),

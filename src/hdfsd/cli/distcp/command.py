@@ -73,7 +73,7 @@ def _copy(clients: Clients, given: Given, paths: Sequence[str]) -> int:
     rules = replace(
         request.rules,
         filters=tuple(_filters(clients.filesystems.conf, given)),
-        trusts_times=clients.filesystems.conf.get_bool(TIMES_KEY, True),
+        trusts_times=clients.filesystems.conf.get_bool(TIMES_KEY, False),
     )
     texts = _listed_sources(clients.place(*given["-f"])) if "-f" in given else paths[:-1]
     sources = [source for text in texts for source in _matches(clients, text)]
