@@ -21,7 +21,15 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
 from hdfsd.base.java_options import options_of, properties_in, variables_of
 from hdfsd.base.units import parse_duration_ms, parse_size_bytes
-from hdfsd.config.keys import DEFAULTS, DEPRECATED, KEYS, is_secret, listed_name
+from hdfsd.config.keys import (
+    DEFAULTS,
+    DEPRECATED,
+    HIDDEN,
+    KEYS,
+    has_credentials,
+    is_secret,
+    listed_name,
+)
 from hdfsd.config.numbers import TIME_TYPES, Meaning
 from hdfsd.config.site_xml import FindIncluded, Property, no_files, properties_of
 
@@ -31,8 +39,6 @@ side."""
 SUBSTITUTED_MAX = 1 << 18
 """The most characters that the variables of one value may stand for. Without a limit, nested
 variables could grow exponentially."""
-HIDDEN = "<redacted>"
-"""What pages and messages show in place of a secret, as in Hadoop."""
 _Value = TypeVar("_Value")
 _Number = TypeVar("_Number", int, float)
 _VARIABLE = re.compile(r"\$\{([^}$ ]+)\}")
@@ -414,7 +420,8 @@ class Configuration:
         return error
 
     def _quoted(self, key: str, text: str) -> str:
-        return HIDDEN if any(map(is_secret, self.parts_of(key))) else repr(text)
+        is_hidden = has_credentials(text) or any(map(is_secret, self.parts_of(key)))
+        return HIDDEN if is_hidden else repr(text)
 
     def parts_of(self, key: str) -> set[str]:
         """Returns the key and the names of all variables from which its value is made."""

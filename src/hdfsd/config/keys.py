@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from enum import StrEnum
 from types import MappingProxyType
@@ -11,7 +12,15 @@ from hdfsd.config.numbers import Meaning
 
 PORT_NUMBER = "[port_number]"
 """The part of a key's name that stands for the port of an RPC server."""
+HIDDEN = "<redacted>"
+"""What pages and messages show in place of a secret, as in Hadoop."""
 _SECRET = " secret"
+_LIKE_A_SECRET = (
+    r"(?i)^[^/]*(passw(or)?d|[._-]pass|secret|digestpw|credentials?|token|key)$"
+    r"|^fs\.azure\.(.*\.)?(key|sas|secret|password|token)\.(?!provider)"
+)
+"""The names of secrets that the table lacks. Azure's keys end with the name of an account."""
+_CREDENTIALS = r"://(\w+@)?[^/\s@:]*:((?!://)[^\s@]){0,500}@|https?://[^/\s@]+@|[?&]sig="
 
 
 class Effect(StrEnum):
@@ -125,11 +134,16 @@ DEPRECATED: Mapping[str, str] = MappingProxyType(
 
 def is_secret(name: str) -> bool:
     """Returns whether a key holds a secret, also with a suffix such as that of a nameservice. A key
-    that the table lacks does so if its name ends like a password's."""
+    that the table lacks does so if its name looks like that of a secret."""
     key = DEPRECATED.get(name, name)
-    if key not in KEYS and key.lower().endswith(("password", "secret", "digestpw")):
+    if key not in KEYS and re.search(_LIKE_A_SECRET, key):
         return True
     return (listed := listed_name(key)) is not None and KEYS[listed].is_secret
+
+
+def has_credentials(value: str) -> bool:
+    """Returns whether a value has a URI with a password, a token or Azure's signature."""
+    return re.search(_CREDENTIALS, value) is not None
 
 
 def listed_name(name: str) -> str | None:

@@ -129,7 +129,7 @@ def _login(conf: Configuration, settings: KmsSettings) -> RealLogin:
     """Returns a login that only accepts tickets. The KMS has its own switch for Kerberos."""
     if not settings.kerberos:
         if uses_kerberos(conf):
-            log.warning("whoever reaches the KMS can claim to be any user: set %s", TYPE_KEY)
+            log.warning("whoever reaches the KMS can claim to be any user: remove %s", TYPE_KEY)
         return RealLogin(SecuritySettings())
     return RealLogin(
         SecuritySettings(

@@ -15,7 +15,7 @@ from hdfsd.daemons.ignored_words import ignore_words
 from hdfsd.io.security.credentials import NO_PASSWORD
 from hdfsd.io.site import KMS_FILE, generic_options, read_configuration, resource, with_variables
 from hdfsd.io.small_files import read_small
-from hdfsd.kms.settings import PASSWORD_FILE_KEY
+from hdfsd.kms.settings import PASSWORD_FILE_KEY, with_secure_defaults
 from hdfsd.web.kms.acls import ACLS_FILE, Acls, acl_doubts, misplaced_rules
 from hdfsd.web.server.page_access import ADMINISTRATORS
 
@@ -41,7 +41,7 @@ def kms_configuration(arguments: Sequence[str]) -> Configuration:
     conf = read_configuration(
         directory, files=options.files, overrides=options.overrides, last=KMS_FILE
     )
-    conf = with_variables(conf, VARIABLES)
+    conf = with_secure_defaults(with_variables(conf, VARIABLES))
     for doubt in misplaced_rules(conf):
         log.warning("%s", doubt)
     key = "hadoop.kms.http.administrators"

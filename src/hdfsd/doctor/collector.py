@@ -244,7 +244,7 @@ class Collector:
             _if(has_ha, self._ask.health, addresses.for_servers),
             self._ask.datanodes(addresses.rpc),
             self._ask.page(addresses.http),
-            self._ask.settings(addresses.http),
+            self._ask.settings(addresses.http, self._conf),
             _if(automatic, self._ask.controller, addresses.zkfc),
         )
         node = NameNode(addresses, status, health, datanodes, page, settings, controller)

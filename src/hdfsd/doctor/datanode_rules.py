@@ -62,6 +62,8 @@ def open_files_damaged(cluster: Cluster) -> Iterator[Finding]:
         bean = leader.own_bean("OpenFiles")
         if count := number(bean, "DamagedBlocks"):
             paths = ", ".join(map(str, bean.get("DamagedFiles") or ()))
+            if "Withheld" in bean:
+                paths = "only administrators see their names"
             yield critical(
                 service.title,
                 f"{count} open files can be neither read to their end nor closed, because all"

@@ -33,7 +33,8 @@ from hdfsd.base.errors import (
 from hdfsd.base.ids import Address
 from hdfsd.base.paths import SNAPSHOT_DIRECTORY
 from hdfsd.base.snapshot_policy import POLICY_XATTR
-from hdfsd.config.configuration import HIDDEN, Configuration, SetProperty
+from hdfsd.config.configuration import Configuration, SetProperty
+from hdfsd.config.keys import HIDDEN, KEYS, Effect, is_secret, listed_name
 from hdfsd.config.nameservices import JournalAddress
 from hdfsd.config.web_addresses import TlsAddress, url_of, web_address
 from hdfsd.doctor.description import Contact, DataNodeRow, Page, Reply, StoredPolicy, answered
@@ -57,6 +58,8 @@ PAGE_BYTES_MAX = 1 << 26
 /jmx."""
 UNUSED_BEAN = "Hadoop:service=NameNode,name=SnapshotInfo"
 """A bean that no rule needs, and that has megabytes in a cluster with many snapshots."""
+QUOTED = frozenset({"DamagedFiles", "LastCrash", "LDAP", "user database"})
+"""The attributes of web.metrics.private_attributes that findings quote."""
 HTTP_OK = 200
 NOT_SET = ("default", "core-default.xml", "hdfs-default.xml")
 """The sources of values that nobody has set."""
@@ -301,31 +304,44 @@ class Questions:
     # --- web pages ---
 
     async def page(self, address: Address) -> Reply[Page]:
-        async def ask() -> Page:
+        """Reads /jmx. If the page withholds a text that a rule quotes, it is read again with a
+        login, which helps if the user is an administrator."""
+
+        async def ask(**login: str) -> Page:
             asked_ms = self.clock.wall_ms()
             data, headers, answered_ms = await self._get(
-                f"{url_of(address)}/jmx", "*/*", without=UNUSED_BEAN
+                f"{url_of(address)}/jmx", "*/*", without=UNUSED_BEAN, **login
             )
             beans = {str(bean["name"]): bean for bean in data["beans"]}
             return Page(beans, _clock_ahead(headers.get("date"), asked_ms, answered_ms))
 
-        return await self._limited(address, ask)
+        reply = await self._limited(address, ask)
+        beans = reply.value.beans.values() if reply.value else ()
+        if all(QUOTED.isdisjoint(bean.get("Withheld", ())) for bean in beans):
+            return reply
+        whole = await self._limited(address, partial(ask, login="true"))
+        return whole if whole.value else reply
 
-    async def settings(self, address: Address) -> Reply[Configuration]:
+    async def settings(self, address: Address, own: Configuration) -> Reply[Configuration]:
+        """Reads /conf. A hidden value that rules may need is taken from the `own` configuration.
+        If that lacks it, the reply is REFUSED, because rules would assume the key's default."""
+
         async def ask() -> Configuration:
             # Hadoop 2 reads the format from the query, and Hadoop 3 from the header.
             data, _, _ = await self._get(
                 f"{url_of(address)}/conf", "application/json", format="json"
             )
-            return Configuration(
-                {
-                    str(row["key"]): SetProperty(
-                        str(row["value"]), bool(row.get("isFinal")), str(row.get("resource"))
-                    )
-                    for row in data["properties"]
-                    if row.get("resource") not in NOT_SET and row["value"] != HIDDEN
-                }
-            )
+            entries = {}
+            for row in data["properties"]:
+                key, value, source = str(row["key"]), str(row["value"]), str(row.get("resource"))
+                if source in NOT_SET or (value == HIDDEN and not _may_be_needed(key)):
+                    continue
+                if value == HIDDEN:
+                    if own.source(key) == "default":
+                        raise _NotOk(f"{url_of(address)}/conf hides the value of {key}")
+                    value = own.get(key) or ""
+                entries[key] = SetProperty(value, bool(row.get("isFinal")), source)
+            return Configuration(entries)
 
         return await self._limited(address, ask)
 
@@ -372,6 +388,12 @@ class Questions:
             return json.loads(data), reply.headers, answered_ms
         except ValueError as error:
             raise CorruptData(url, None, f"not JSON: {error}") from error
+
+
+def _may_be_needed(key: str) -> bool:
+    name = listed_name(key) or ""
+    is_of_namenodes = name.startswith(("dfs.namenode.", "dfs.ha.", "dfs.hosts"))
+    return is_of_namenodes and KEYS[name].effect is Effect.OBEYED and not is_secret(key)
 
 
 async def _snapshots(call: Callable[[str, Message], Awaitable[Any]], directory: str) -> list[str]:

@@ -14,6 +14,7 @@ from enum import Enum
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.nameservices import NameNodeAddresses
+from hdfsd.config.protection.hidden_values import without_arguments
 from hdfsd.failover.ssh_fence import parse_argument
 
 METHODS_KEY = "dfs.ha.fencing.methods"
@@ -47,7 +48,9 @@ class FenceMethod:
     """One command or two separated by a comma for shell, or `user:port` for sshfence."""
 
     def __str__(self) -> str:
-        return f"{self.kind.value}({self.argument})" if self.argument else self.kind.value
+        """Returns the method for logs and pages."""
+        shown = without_arguments(self.argument) if self.kind is MethodKind.SHELL else self.argument
+        return f"{self.kind.value}({shown})" if shown else self.kind.value
 
 
 def parse_methods(lines: Iterable[str]) -> tuple[FenceMethod, ...]:
@@ -88,11 +91,13 @@ def command_for(argument: str, subject: Subject | None) -> str:
     if len(commands) == 1:
         return commands[0]
     if len(commands) > 2:
-        raise ConfigError(f"{METHODS_KEY}: shell({argument}): at most two commands")
+        raise ConfigError(
+            f"{METHODS_KEY}: shell({without_arguments(argument)}): at most two commands"
+        )
     if subject is None:
         raise ConfigError(
-            f"{METHODS_KEY}: shell({argument}): two commands are for haadmin -failover only;"
-            " put a command with a comma into a script"
+            f"{METHODS_KEY}: shell({without_arguments(argument)}): two commands are for haadmin"
+            " -failover only; put a command with a comma into a script"
         )
     return commands[0] if subject is Subject.TARGET else commands[1]
 

@@ -22,6 +22,7 @@ from typing import Any
 from hdfsd.base.errors import HdfsdError, NotBuilt, RemoteFault, WrongHost
 from hdfsd.base.ids import Address
 from hdfsd.config.nameservices import NameNodeAddresses
+from hdfsd.config.protection.hidden_values import without_arguments
 from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.failover.calls import Clients, RequestSource, is_confirmed, reach
 from hdfsd.failover.causes import is_from_running_machine
@@ -258,7 +259,7 @@ class Fencer:
             environment=environment_for(values, namenode, subject, address),
             deadline_ms=self._plan.timeout_ms,
         )
-        _log_output(command, result)
+        _log_output(without_arguments(command), result)
         ending = f"exit code {result.exit_code}"
         if result.exit_code < 0:
             ending = f"the command was killed: it did not end within {self._plan.timeout_ms} ms"

@@ -8,8 +8,8 @@ from hdfsd.base import uris
 from hdfsd.base.errors import NotBuilt
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.fields import keyed_values, setting
-from hdfsd.config.http.http_authentication import is_kerberos
+from hdfsd.config.fields import keyed_values, setting, uses_kerberos
+from hdfsd.config.http.http_authentication import KEYTAB_KEYS, is_kerberos
 from hdfsd.config.web_addresses import web_address
 
 PREFIX = "hadoop.kms.authentication."
@@ -54,6 +54,22 @@ class KmsSettings:
             keeps_realms=mechanism == "mit",
             **keyed_values(cls, conf),
         )
+
+
+def with_secure_defaults(conf: Configuration) -> Configuration:
+    """Makes a KMS ask for tickets if its site has Kerberos and does not set its type. It then has
+    the keytab and the name rules of the site's other web servers, and pages for probes."""
+    if not uses_kerberos(conf) or conf.source(TYPE_KEY) != "default":
+        return conf
+    keytabs = (conf.get_raw(key) for key in KEYTAB_KEYS if conf.source(key) != "default")
+    defaults = {
+        "type": "kerberos",
+        "kerberos.keytab": next(keytabs, None),
+        "kerberos.name.rules": conf.get_raw("hadoop.security.auth_to_local"),
+        "kerberos.name.rules.mechanism": conf.get_raw("hadoop.security.auth_to_local.mechanism"),
+        "kerberos.endpoint.whitelist": "/isReady,/jmx,/metrics,/prom",
+    }
+    return conf.with_defaults({PREFIX + key: text for key, text in defaults.items() if text})
 
 
 def _address(conf: Configuration) -> Address:

@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.keys import is_secret
+from hdfsd.config.keys import has_credentials, is_secret
 from hdfsd.config.site_encoding import plain_text
 
 _STORES = (".jceks", ".jks", ".p12", ".pfx", ".key", ".keystore")
@@ -27,7 +27,10 @@ def holds_secret(name: str, content: bytes) -> bool:
     if name.lower().endswith(_STORES) or _SECRET.search(plain_text(content, "replace")):
         return True
     # `is_secret` also covers ZooKeeper's ACLs, which hold only the hashes of passwords.
-    return any(is_secret(key) and not key.endswith(".acl") for key, _ in _settings(name, content))
+    return any(
+        has_credentials(value) or (is_secret(key) and not key.endswith(".acl"))
+        for key, value in _settings(name, content)
+    )
 
 
 def named_secrets(conf: Configuration, files: Mapping[str, bytes]) -> set[str]:

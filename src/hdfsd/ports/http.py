@@ -54,6 +54,8 @@ class Proof:
     """The short name of the principal, or the user who logged in by password or single sign-on."""
     token: str = field(default="", repr=False)
     """The delegation token that replaces a ticket. The handler must verify it."""
+    sees_private_names: bool = False
+    """Whether a status page may show this caller the names of other users and of their files."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -82,6 +84,11 @@ class HttpRequest:
     themselves."""
     opened_ns: int | None = None
     """The earliest time of the monotonic clock at which the client may have connected."""
+
+    @property
+    def sees_private_names(self) -> bool:
+        """Without Kerberos every caller does, because every caller can claim any name."""
+        return self.proof is None or self.proof.sees_private_names
 
     def __repr__(self) -> str:
         """Leaves out the query and the headers, which may have credentials."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import AsyncIterator, Mapping
 from pathlib import Path
 from typing import Any
@@ -15,8 +16,10 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.http.http_authentication import HttpAuthentication
 from hdfsd.config.web_addresses import WebServer
 from hdfsd.daemons.http_guard import http_guard
+from hdfsd.editlog import ops
 from hdfsd.io.http.server_and_client import RealHttpClient, RealHttpServer
 from hdfsd.minicluster.realm import Realm
+from hdfsd.namespace.edit_paths import mismatch
 from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
 from hdfsd.security.signed_cookie import CookieSigner
 from hdfsd.security.spnego import negotiate_header, negotiate_token
@@ -39,8 +42,8 @@ async def echo(request: HttpRequest) -> HttpResponse:
     )
 
 
-def guarded(realm: Realm, keys: Mapping[str, str] | None = None) -> Handler:
-    """Returns `echo` behind the guard of a NameNode."""
+def guarded(realm: Realm, keys: Mapping[str, str] | None = None, page: Handler = echo) -> Handler:
+    """Returns a page behind the guard of a NameNode."""
     usual = {
         f"{PREFIX}type": "kerberos",
         KEYTAB: str(realm.keytab("HTTP")),
@@ -49,7 +52,7 @@ def guarded(realm: Realm, keys: Mapping[str, str] | None = None) -> Handler:
     }
     conf = Configuration.parse([], {**usual, **(keys or {})})
     settings = HttpAuthentication.of_daemon(conf, WebServer.OTHER, None)
-    return http_guard(conf, settings, login_as(realm, "nn")).around(echo)
+    return http_guard(conf, settings, login_as(realm, "nn")).around(page)
 
 
 def ticket(realm: Realm, name: str, service: str = "HTTP") -> dict[str, str]:
@@ -219,3 +222,28 @@ def test_our_client_names_a_missing_ticket(realm: Realm, tmp_path: Path) -> None
     login = login_as(realm, "alice", keytab=None, ticket_cache=f"FILE:{tmp_path}/none")
     with pytest.raises(ConnectFailed, match="no Kerberos ticket: run kinit"):
         exchange(RealHttpClient(login=login), guarded(realm), "GET")
+
+
+async def failed_transition(request: HttpRequest) -> HttpResponse:
+    error = mismatch(ops.SetReplicationOp(path='/a "b" c', replication=1), "/a exists")
+    return HttpResponse(200, {}, json.dumps([str(error), request.sees_private_names]).encode())
+
+
+@pytest.mark.parametrize(
+    ("user", "keys", "sees"),
+    [
+        ("", {}, False),
+        ("alice", {}, False),
+        ("bob", {}, True),
+        ("nn", {}, True),
+        ("", {"hadoop.security.instrumentation.requires.admin": "false"}, True),
+    ],
+)
+def test_who_sees_private_names_on_an_open_page(
+    realm: Realm, user: str, keys: dict[str, str], sees: bool
+) -> None:
+    guard = guarded(realm, SIMPLE | keys, failed_transition)
+    body = ask(guard, "GET /failovers", ticket(realm, user) if user else {}).body
+    assert isinstance(body, bytes)
+    reason, has_seen = json.loads(body)
+    assert (has_seen, "/a" in reason) == (sees, sees)

@@ -177,3 +177,20 @@ def test_fetchdt_adds_a_token_of_the_kms_while_that_answers(tmp_path: Path) -> N
         kinds, warning = fetched()
         assert kinds == ["HDFS_DELEGATION_TOKEN"]
         assert b"no token for encryption zones" in warning
+
+
+def test_the_kms_of_a_secure_site_asks_for_tickets_by_itself(tmp_path: Path, realm: Realm) -> None:
+    realm.add(f"HTTP/{HOST}")
+    own = kerberos_site(realm)
+    site = {key: text for key, text in own.items() if not key.startswith("hadoop.kms.")}
+    site |= {"hadoop.security.authentication": "kerberos"}
+    refused = run_hdfsd("--config", str(Kms(tmp_path / "bare", site).conf), "kms")
+    assert b"has no key for HTTP/HOST" in refused.stderr
+    site["dfs.web.authentication.kerberos.keytab"] = own[
+        "hadoop.kms.authentication.kerberos.keytab"
+    ]
+    with Kms(tmp_path / "kms", site, host=HOST) as kms:
+        assert kms.ask("GET", "keys/names?user.name=alice")[0] == 401
+        assert [kms.ask("GET", page)[0] for page in ("/metrics", "/jmx")] == [200, 200]
+        tickets = {**realm.environment, "KRB5CCNAME": f"FILE:{realm.kinit('alice')}"}
+        output_of(key(kms, "create k", **tickets))

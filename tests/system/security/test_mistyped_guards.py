@@ -52,7 +52,7 @@ def test_no_page_log_or_command_shows_a_secret(cluster: MiniCluster) -> None:
     shown = {"the gateway's log": gateway.output()}
     for name, address in {**servers, "httpfs": Address(HOST, port)}.items():
         shown |= {f"{name} {target}": page(address, target)[1] for target in targets}
-        assert "<name>ha.zookeeper.auth</name><value>&lt;red" in shown[f"{name} /conf?{user}"]
+        assert "<name>ha.zookeeper.auth</name><value><!--<red" in shown[f"{name} /conf?{user}"]
     for line in ("doctor", "doctor --json", "migrate check", "haadmin -explain"):
         done = cluster.run(*line.split())
         shown[line] = done.stdout + done.stderr

@@ -19,9 +19,11 @@ from hdfsd.base.errors import (
     PeerError,
 )
 from hdfsd.base.ids import Address
+from hdfsd.config.configuration import Configuration
 from hdfsd.doctor.description import Contact
 from hdfsd.doctor.questions import Questions, trouble_of
 
+NO_SITE = Configuration.defaults()
 AT = Address("node1", 9870)
 NOW = 1_700_000_000_000
 
@@ -120,9 +122,19 @@ def test_settings_are_those_that_somebody_set() -> None:
         {"key": "dfs.blocksize", "value": "1", "isFinal": False, "resource": "hdfs-default.xml"},
         {"key": "a.password", "value": "<redacted>", "isFinal": False, "resource": "hdfs-site.xml"},
     ]
-    conf = asyncio.run(questions(page({"properties": rows})).settings(AT)).value
+    conf = asyncio.run(questions(page({"properties": rows})).settings(AT, NO_SITE)).value
     assert conf is not None
     assert [key for key, _ in conf.set_keys()] == ["dfs.replication"]
+
+
+def test_a_hidden_setting_is_never_taken_for_its_default() -> None:
+    key = "dfs.namenode.name.dir"
+    sent = {"properties": [{"key": key, "value": "<redacted>", "resource": "hdfs-site.xml"}]}
+    assert asyncio.run(questions(page(sent)).settings(AT, NO_SITE)).contact is Contact.REFUSED
+    own = NO_SITE.with_overrides({key: "/data"})
+    conf = asyncio.run(questions(page(sent)).settings(AT, own)).value
+    assert conf is not None
+    assert conf.get(key) == "/data"
 
 
 @pytest.mark.parametrize(

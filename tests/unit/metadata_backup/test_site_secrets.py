@@ -17,10 +17,20 @@ def site(key: str, value: str, encoding: str = "utf-8") -> bytes:
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
 @pytest.mark.parametrize(
-    "key", ["ssl.server.keystore.password", "fs.s3a.secret.key", "ha.zookeeper.auth.ns1"]
+    "key",
+    [
+        *("ssl.server.keystore.password", "fs.s3a.secret.key", "ha.zookeeper.auth.ns1"),
+        *("fs.azure.account.key.acme.dfs.core.windows.net", "fs.azure.sas.logs.acme.net"),
+        *("fs.s3n.awsSecretAccessKey", "fs.gs.auth.service.account.private.key"),
+        *("dfs.webhdfs.oauth2.credential", "dfs.webhdfs.oauth2.refresh.token"),
+    ],
 )
 def test_a_site_file_that_sets_a_secret(key: str, encoding: str) -> None:
     assert holds_secret("any.xml", site(key, "x", encoding))
+
+
+def test_a_site_file_with_a_password_in_a_uri() -> None:
+    assert holds_secret("any.xml", site("fs.defaultFS", "s3n://id:word@bucket"))
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])

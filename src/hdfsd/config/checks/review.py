@@ -18,6 +18,7 @@ from hdfsd.config.configuration import Configuration, SetProperty
 from hdfsd.config.fields import ACCEPTED_KEY, is_accepted, unprotected, uses_kerberos
 from hdfsd.config.http.http_authentication import ANONYMOUS_KEYS, FILTERS
 from hdfsd.config.http.web_logins import TYPE_KEY, works_without_kerberos
+from hdfsd.config.key_names import names_of_nodes, table_name, without_port
 from hdfsd.config.keys import DEPRECATED, HADOOP_KEYS, KEYS, PORT_NUMBER, Effect, listed_name
 from hdfsd.config.numbers import Meaning
 from hdfsd.config.protection.groups import (
@@ -204,9 +205,9 @@ def review(conf: Configuration, daemon: Daemon) -> Review:
     """Checks every key that the user's files and options set, and the daemon's Java properties."""
     refusals, accepted, unknown, misplaced = [], [], [], []
     missing: dict[str, str] = {}
-    nodes = _names_of_nodes(conf)
+    nodes = names_of_nodes(conf)
     for name, entry in conf.set_keys():
-        key = _documented(name, nodes)
+        key = table_name(name, nodes) or (name if name.startswith(_FAMILIES) else None)
         if key is None:
             unknown.append((name, entry.place))
             continue
@@ -292,33 +293,6 @@ def _is_secure(conf: Configuration) -> bool:
     return encrypts or uses_kerberos(conf)
 
 
-def _names_of_nodes(conf: Configuration) -> frozenset[str]:
-    """Returns the ids of nameservices and NameNodes, which may be suffixes of keys."""
-    prefix = "dfs.ha.namenodes."
-    lists = [name for name, _ in conf.set_keys() if name.startswith(prefix)]
-    services = [*conf.get_list("dfs.nameservices"), *(name.removeprefix(prefix) for name in lists)]
-    return frozenset(services).union(*map(conf.get_list, lists))
-
-
-def _documented(name: str, nodes: frozenset[str]) -> str | None:
-    """Returns the name without the suffixes of a nameservice and NameNode, or None if that key is
-    unknown. An id may contain dots, and may equal the last word of a key."""
-
-    def shorter(key: str) -> list[str]:
-        return sorted(key.removesuffix(f".{node}") for node in nodes if key.endswith(f".{node}"))
-
-    stems = shorter(name)
-    for key in map(_without_port, (name, *stems, *(key for one in stems for key in shorter(one)))):
-        if key in KEYS:
-            return key
-    return name if name.startswith(_FAMILIES) else None
-
-
-def _without_port(name: str) -> str:
-    """Returns the name under which the table of keys lists an `ipc.PORT.*` key."""
-    return re.sub(r"^ipc\.[0-9]+\.", f"ipc.{PORT_NUMBER}.", name)
-
-
 def _is_harmless(key: str, value: str, default: str) -> bool:
     wanted = {part.strip() for part in value.split(",") if part.strip()}
     harmless = {default, *_SAME_AS_DEFAULT.get(key, ())}
@@ -354,10 +328,10 @@ def _suggestions(unknown: list[tuple[str, str]]) -> Iterator[str]:
     for name, source in unknown[:MISSPELT_MAX]:
         if name.lower().startswith(_OWN_NAMESPACES):
             typed = name.lower() if name.isupper() else name
-            close = difflib.get_close_matches(_without_port(typed), known, 1, SIMILARITY_MIN)
+            close = difflib.get_close_matches(without_port(typed), known, 1, SIMILARITY_MIN)
             if (with_port := name.replace("ipc.", f"ipc.{PORT_NUMBER}.", 1)) in KEYS:
                 close = [with_port]
             if close:
                 yield f"{name} ({source}) is unknown: did you mean {close[0]}?"
-            elif name != _without_port(name):
+            elif name != without_port(name):
                 yield f"{name} ({source}) is unknown, and has no effect"

@@ -22,7 +22,7 @@ ANONYMOUS_KEYS = (
     "hadoop.http.authentication.simple.anonymous.allowed",
     "dfs.web.authentication.simple.anonymous.allowed",
 )
-_KEYTAB_KEYS = (
+KEYTAB_KEYS = (
     "hadoop.http.authentication.kerberos.keytab",
     "dfs.web.authentication.kerberos.keytab",
 )
@@ -34,6 +34,7 @@ _PRINCIPAL_KEYS = (
     "dfs.secondary.namenode.kerberos.internal.spnego.principal",
     "dfs.balancer.kerberos.internal.spnego.principal",
 )
+_ADMIN_KEY = "hadoop.security.instrumentation.requires.admin"
 _COOKIE_MS = 36_000_000
 
 
@@ -50,6 +51,8 @@ class HttpAuthentication:
     obeys_doas: bool = True
     """Whether a proxy user may see administrators' pages in another user's name."""
     instrumentation_needs_admin: bool = False
+    shows_private_names: bool = False
+    """Whether status pages show the names of users and files to others than administrators."""
     secret_file: str | None = None
     cookie_kind: str = "kerberos"
     """The type in the cookie, which is `kerberos-dt` at servers that issue their own tokens."""
@@ -69,8 +72,8 @@ class HttpAuthentication:
         wants_tickets = bool(handlers_of(conf)) or not all(
             conf.get_bool(key, True) or is_accepted(conf, key) for key in ANONYMOUS_KEYS
         )
-        chosen = [conf.get_path(key) for key in _KEYTAB_KEYS if _is_set(conf, key)]
-        keytabs = chosen[:1] or [conf.get(_KEYTAB_KEYS[0]), own_keytab]
+        chosen = [conf.get_path(key) for key in KEYTAB_KEYS if _is_set(conf, key)]
+        keytabs = chosen[:1] or [conf.get(KEYTAB_KEYS[0]), own_keytab]
         return cls(
             keytabs=tuple(filter(None, keytabs)),
             principals=_principals(conf, _PRINCIPAL_KEYS),
@@ -79,9 +82,8 @@ class HttpAuthentication:
                 conf.get_list("hadoop.http.authentication.kerberos.endpoint.whitelist")
             ),
             obeys_doas=not is_datanode or not filters.isdisjoint(PROXY_FILTERS),
-            instrumentation_needs_admin=conf.get_bool(
-                "hadoop.security.instrumentation.requires.admin"
-            ),
+            instrumentation_needs_admin=conf.get_bool(_ADMIN_KEY),
+            shows_private_names=_is_set(conf, _ADMIN_KEY) and not conf.get_bool(_ADMIN_KEY),
             secret_file=conf.get("hadoop.http.authentication.signature.secret.file"),
             cookie_kind="kerberos-dt" if server is WebServer.GATEWAY else "kerberos",
             cookie_ms=conf.value("hadoop.http.authentication.token.validity"),

@@ -2,7 +2,7 @@
 
 Names and formats are those of Hadoop's ConfServlet: XML, or JSON if the request accepts it; `name`
 selects one key. Links in pages can't set a header, so they may add `format=json` or `format=xml`.
-Secrets are hidden (web.server.hidden_values).
+Only harmless values are shown (config.protection.hidden_values).
 """
 
 from __future__ import annotations
@@ -13,12 +13,14 @@ from collections.abc import Iterator
 from typing import Any
 from xml.sax.saxutils import escape
 
-from hdfsd.config.configuration import HIDDEN, Configuration
+from hdfsd.config.configuration import Configuration
+from hdfsd.config.keys import HIDDEN, KEYS
+from hdfsd.config.protection.hidden_values import ShownValues
 from hdfsd.ports.http import HttpRequest, HttpResponse
 from hdfsd.web.server import text_responses as answers
-from hdfsd.web.server.hidden_values import hidden_key_test
 
 STEP_KEYS = 100
+_NAMES_FILES = "fs.protected.directories"
 JSON = {"Content-Type": "application/json; charset=utf-8"}
 XML = {"Content-Type": "text/xml; charset=utf-8"}
 
@@ -29,7 +31,7 @@ class ConfPage:
 
     def __init__(self, conf: Configuration) -> None:
         self._conf = conf
-        self._is_hidden = hidden_key_test(conf)
+        self._shown = ShownValues(conf)
         self._known: list[dict[str, Any]] = []
 
     async def handle(self, request: HttpRequest) -> HttpResponse:
@@ -40,10 +42,12 @@ class ConfPage:
             return answers.text(400, f"Bad format: {format_}")
         name = request.query.get("name")
         properties = [p for p in await self._all() if name in (None, "", p["key"])]
+        if not request.sees_private_names:
+            properties = [*filter(_is_public, properties)]
         if not properties:
             return answers.text(404, f"Property {name} not found")
         if format_ == "xml":
-            return HttpResponse(200, XML, _xml(properties).encode())
+            return HttpResponse(200, XML, _xml(properties, is_site_file=not name).encode())
         content = {"property": properties[0]} if name else {"properties": properties}
         return HttpResponse(200, JSON, json.dumps(content).encode())
 
@@ -64,15 +68,27 @@ class ConfPage:
         for key, value in self._conf.set_values():
             yield {
                 "key": key,
-                "value": HIDDEN if self._is_hidden(key) else value,
+                "value": self._shown.of(key, value),
                 "isFinal": self._conf.is_final(key),
                 "resource": self._conf.source(key),
             }
 
 
-def _xml(properties: list[dict[str, Any]]) -> str:
+def _is_public(row: dict[str, Any]) -> bool:
+    """Returns False for a row that may name a user or a file. The name of an unknown key may."""
+    is_unknown = row["value"] == HIDDEN and row["key"] not in KEYS
+    return not is_unknown and not row["key"].startswith(_NAMES_FILES)
+
+
+def _xml(properties: list[dict[str, Any]], *, is_site_file: bool) -> str:
+    """Formats the properties. Clients use the whole list as a site file, so its hidden values are
+    comments, which leave their keys unset."""
+
+    def text_of(value: str) -> str:
+        return f"<!--{HIDDEN}-->" if is_site_file and value == HIDDEN else escape(value)
+
     lines = [
-        f"<property><name>{escape(p['key'])}</name><value>{escape(p['value'])}</value>"
+        f"<property><name>{escape(p['key'])}</name><value>{text_of(p['value'])}</value>"
         f"<final>{str(p['isFinal']).lower()}</final><source>{escape(p['resource'])}</source>"
         "</property>\n"
         for p in properties

@@ -19,8 +19,9 @@ TIMES_KEPT = 10
 """The number of durations kept for each operation (httpfs.instrumentation.timers.size)."""
 ACTIVITY = "ServerActivity-HttpFSServer"
 COUNTERS = sorted({row.counter for row in OPERATIONS.values() if row.counter})
-_SHOWN_VARIABLE = re.compile(r"(HADOOP|HTTPFS)_\w+")
-_SECRET = re.compile("PASS|SECRET|TOKEN|KEY|CREDENTIAL|OPTS", re.IGNORECASE)
+_SHOWN_VARIABLE = re.compile(
+    r"(HADOOP|HTTPFS)_((\w+_)?(HOME|DIR)|CONFIG|HTTP_HOSTNAME|HTTP_PORT|MAX_\w+|SSL_ENABLED)"
+)
 
 
 class HttpFsStatistics(Collector):
@@ -126,8 +127,4 @@ def _summary(times_ms: deque[int]) -> dict[str, int]:
 
 
 def _shown(variables: Mapping[str, str]) -> dict[str, str]:
-    return {
-        name: value
-        for name, value in variables.items()
-        if _SHOWN_VARIABLE.fullmatch(name) and not _SECRET.search(name)
-    }
+    return {name: value for name, value in variables.items() if _SHOWN_VARIABLE.fullmatch(name)}

@@ -19,6 +19,7 @@ from hdfsd.web.metrics.beans import Attributes, Bean, Source, bean_of
 from hdfsd.web.metrics.common_beans import CommonBeans
 from hdfsd.web.metrics.hadoop_metrics import text_of_records
 from hdfsd.web.metrics.object_names import selector
+from hdfsd.web.metrics.private_attributes import public_attributes
 from hdfsd.web.server.jackson_text import json_text, object_text
 from hdfsd.web.server.response_cache import SharedAnswers
 from hdfsd.web.server.router import Route
@@ -88,7 +89,7 @@ class _Pages:
         As in Hadoop, `callback` has no effect, so no other site can run the answer as a script.
         """
         wanted, attribute = request.query.get("qry", ""), None
-        without = request.query.get("without")
+        without, is_public = request.query.get("without"), not request.sees_private_names
         if "get" in request.query:
             parts = request.query["get"].rstrip(":").split("::")
             if len(parts) != 2:
@@ -98,12 +99,12 @@ class _Pages:
         async def collect() -> bytes:
             selects = selector(wanted)
             chosen = [bean for bean in self._beans() if selects(bean.key) and bean.name != without]
-            shown = [text async for text in self._texts(chosen, attribute)]
+            shown = [text async for text in self._texts(chosen, attribute, is_public)]
             listed = f"[ {', '.join(shown)} ]" if shown else "[ ]"
             return f'{{\n  "beans" : {listed}\n}}'.encode()
 
-        body = await self._answers.get((request.path, wanted, attribute, without), collect)
-        return HttpResponse(200, _JSON, body)
+        key = request.path, wanted, attribute, without, is_public
+        return HttpResponse(200, _JSON, await self._answers.get(key, collect))
 
     async def prom(self, request: HttpRequest) -> HttpResponse:
         """Serves the records of Hadoop's metrics system, like PrometheusServlet."""
@@ -125,11 +126,15 @@ class _Pages:
 
         return HttpResponse(200, _PROMETHEUS, await self._answers.get(request.path, collect))
 
-    async def _texts(self, beans: Sequence[Bean], attribute: str | None) -> AsyncIterator[str]:
+    async def _texts(
+        self, beans: Sequence[Bean], attribute: str | None, is_public: bool
+    ) -> AsyncIterator[str]:
         """Yields each bean as JSON, or only one of its attributes. A bean that lacks that attribute
         ends the list with an error."""
         for bean in beans:
             found = await self._read(bean)
+            if is_public:
+                found = public_attributes(bean.name, found)
             kind = found.get("modelerType") or bean.name.rpartition("=")[2]
             shown: dict[str, Any] = {"name": bean.name, "modelerType": kind}
             if attribute is None:

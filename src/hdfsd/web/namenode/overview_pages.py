@@ -9,6 +9,7 @@ from typing import Any
 
 from hdfsd.blocks.datanode_totals import node_totals
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.protection.hidden_values import ShownValues
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.http import HttpRequest, HttpResponse
@@ -17,8 +18,7 @@ from hdfsd.rpc.policy import Counted
 from hdfsd.web.metrics.monitoring import in_steps
 from hdfsd.web.namenode.failover_page import JSON
 from hdfsd.web.namenode.last_hour import INTERVAL_MS, Calls, LastHour, Sample
-from hdfsd.web.namenode.verdict import verdict_of
-from hdfsd.web.server.hidden_values import hidden_values
+from hdfsd.web.namenode.verdict import verdict_of, without_details
 from hdfsd.web.server.response_cache import RecentAnswer
 from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 
@@ -35,16 +35,17 @@ class VerdictPage:
     ) -> None:
         """Creates the page. `check` returns what `hdfsd doctor --json` prints."""
         self._check = check
-        self._hidden = hidden_values(conf)
+        self._hidden = ShownValues(conf).hidden_in_messages()
         self._clock = clock
         self._recent = RecentAnswer(self._verdict, clock, fresh_ms=VERDICT_FRESH_MS)
 
     async def handle(self, request: HttpRequest) -> HttpResponse:
-        return HttpResponse(200, JSON, await self._recent.get())
+        verdict = await self._recent.get()
+        shown = verdict if request.sees_private_names else without_details(verdict)
+        return HttpResponse(200, JSON, json.dumps(shown).encode())
 
-    async def _verdict(self) -> bytes:
-        report = await self._check()
-        return json.dumps(verdict_of(report, self._hidden, self._clock.wall_ms())).encode()
+    async def _verdict(self) -> dict[str, Any]:
+        return verdict_of(await self._check(), self._hidden, self._clock.wall_ms())
 
 
 class HistoryPage:

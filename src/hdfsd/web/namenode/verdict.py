@@ -13,6 +13,7 @@ SECRET_CHARS_MIN = 6
 """The length from which a hidden value is recognised without its key. A shorter one may be part of
 any sentence."""
 WITHHELD = "the message is not shown, because it may contain a value that /conf hides"
+FOR_ADMINISTRATORS = "only administrators see the details"
 
 
 def verdict_of(
@@ -40,6 +41,18 @@ def verdict_of(
         "not_checked": [
             WITHHELD if _reveals(line, hidden) else _clipped(line) for line in report["notChecked"]
         ],
+    }
+
+
+def without_details(verdict: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns a verdict for callers who may not see private names, which any finding may quote."""
+    texts = {"problem": FOR_ADMINISTRATORS, "remedy": "log in, or run `hdfsd doctor`"}
+    kinds = dict.fromkeys((one["severity"], one["rule"]) for one in verdict["findings"])
+    return {
+        **verdict,
+        "findings": [{"severity": s, "rule": rule, "subject": rule, **texts} for s, rule in kinds],
+        "not_checked": [FOR_ADMINISTRATORS for _ in verdict["not_checked"][:1]],
+        "withheld": True,
     }
 
 

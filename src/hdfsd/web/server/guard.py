@@ -7,6 +7,7 @@ Hadoop's AuthenticationFilter and KerberosAuthenticationHandler.
 from __future__ import annotations
 
 import logging
+import re
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 
@@ -44,6 +45,12 @@ _DAEMONS = {
     Access.DAEMON: (Role.NAMENODE, Role.SECONDARY, Role.JOURNALNODE),
 }
 """The rules that not every user passes, each with the daemons that do."""
+LOGIN = "login"
+"""The parameter with which a browser makes an open page ask for its ticket."""
+_FAILED_EDIT = b" does not fit the namespace"
+_EDIT = re.compile(_FAILED_EDIT + rb'(?:[^"\\]|\\.)*+')
+"""Matches the rest of an error that quotes an edit with its paths. Such an error is the reason for
+a failed transition on the pages of NameNodes and controllers."""
 
 
 class HttpGuard:
@@ -82,6 +89,8 @@ class HttpGuard:
 
         async def handle(request: HttpRequest) -> HttpResponse:
             access = self._access_to(request.path)
+            if access is Access.OPEN and LOGIN not in request.query:
+                return await self._open_page(request, handler)
             if (proof := self._proof_without_ticket(request, access)) is not None:
                 return await handler(replace(request, proof=proof))
             try:
@@ -105,6 +114,38 @@ class HttpGuard:
 
         return handle
 
+    async def _open_page(self, request: HttpRequest, handler: Handler) -> HttpResponse:
+        """Serves a page that needs no login. Valid credentials count, and others are ignored."""
+        try:
+            proof, headers = self._authenticate(request)
+        except HdfsdError:
+            proof, headers = None, {}
+        response = await self._status_page(replace(request, proof=proof or Proof()), handler)
+        return replace(response, headers={**response.headers, **headers})
+
+    async def _status_page(self, request: HttpRequest, handler: Handler) -> HttpResponse:
+        """Serves a status page, with private names only if the caller may see them."""
+        assert request.proof is not None
+        if self._settings.shows_private_names or await self._sees_private_names(request):
+            proof = replace(request.proof, sees_private_names=True)
+            return await handler(replace(request, proof=proof))
+        response = await handler(request)
+        if isinstance(response.body, bytes) and _FAILED_EDIT in response.body:
+            return replace(response, body=_EDIT.sub(_FAILED_EDIT, response.body))
+        return response
+
+    async def _sees_private_names(self, request: HttpRequest) -> bool:
+        """Returns whether the caller is an administrator, a NameNode or this daemon's user."""
+        if request.proof is None or not request.proof.user:
+            return False
+        if self._login.principal and request.proof.user == self._login.user:
+            return True
+        try:
+            await self._authorize(request, Access.ADMINISTRATOR)
+        except HdfsdError:
+            return False
+        return True
+
     def _access_to(self, path: str) -> Access:
         """Returns the rule of a path under these settings, where OPEN means open to everybody."""
         settings, access = self._settings, listed_rule(self._rules, path) or UNKNOWN
@@ -118,8 +159,6 @@ class HttpGuard:
     @staticmethod
     def _proof_without_ticket(request: HttpRequest, access: Access) -> Proof | None:
         """Returns the proof of a request that needs no ticket, and otherwise None."""
-        if access is Access.OPEN:
-            return Proof()
         if access not in (Access.TOKEN, Access.USER_OR_TOKEN):
             return None
         token = token_text(request)
@@ -165,6 +204,8 @@ class HttpGuard:
                     "%s of %r was refused: %s", request.method, request.path, _message(error)
                 )
                 return _refusal(error)
+        if listed_rule(self._rules, request.path) in (Access.OPEN, Access.INSTRUMENTATION):
+            return await self._status_page(request, handler)
         return await handler(request)
 
     async def _authorize(self, request: HttpRequest, access: Access) -> None:

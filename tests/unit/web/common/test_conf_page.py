@@ -17,7 +17,7 @@ from tests.support.http_requests import nothing
 
 SITE = """<configuration>
 <property><name>dfs.replication</name><value>2</value><final>true</final></property>
-<property><name>my.name</name><value>${user.name} &lt;b&gt;</value></property>
+<property><name>dfs.web.ugi</name><value>${user.name} &lt;b&gt;</value></property>
 <property><name>my.password</name><value>secret</value></property>
 <property><name>fs.s3a.secret.key</name><value>secret</value></property>
 <property><name>dfs.namenode.bookkeeperjournal.digestPw</name><value>secret</value></property>
@@ -46,24 +46,24 @@ def test_all_settings_with_their_files() -> None:
         "resource": "/conf/hdfs-site.xml",
     }
     assert found["dfs.blocksize"]["resource"] == "default"
-    assert found["my.name"]["value"] == "alice <b>"
+    assert found["dfs.web.ugi"]["value"] == "alice <b>"
     hidden = {key for key, one in found.items() if one["value"] == "<redacted>"}
     own_key = "dfs.namenode.bookkeeperjournal.digestPw"
     assert {"my.password", "fs.s3a.secret.key", own_key} <= hidden
 
 
 def test_one_setting() -> None:
-    assert as_json(name="my.name")["property"]["value"] == "alice <b>"
+    assert as_json(name="dfs.web.ugi")["property"]["value"] == "alice <b>"
     missing = ask(name="no.such")
     assert (missing.status, missing.body) == (404, b"Property no.such not found")
 
 
 def test_xml_when_json_is_not_asked_for() -> None:
-    answer = ask(name="my.name")
+    answer = ask(name="dfs.web.ugi")
     assert isinstance(answer.body, bytes)
     (found,) = fromstring(answer.body)
     assert {part.tag: part.text for part in found} == {
-        "name": "my.name",
+        "name": "dfs.web.ugi",
         "value": "alice <b>",
         "final": "false",
         "source": "/conf/hdfs-site.xml",
@@ -74,7 +74,7 @@ def test_xml_when_json_is_not_asked_for() -> None:
 
 
 def test_the_format_in_the_address() -> None:
-    assert json.loads(ask(format="json", name="my.name").body)  # type: ignore[arg-type]
+    assert json.loads(ask(format="json", name="dfs.web.ugi").body)  # type: ignore[arg-type]
     xml = ask(accept="application/json", format="xml").body
     assert isinstance(xml, bytes)
     assert xml.startswith(b"<?xml")
@@ -85,3 +85,13 @@ def test_a_pattern_that_is_none() -> None:
     conf = Configuration.parse([], {"hadoop.security.sensitive-config-keys": "ok (broken"})
     with pytest.raises(ConfigError, match="sensitive-config-keys"):
         ConfPage(conf)
+
+
+def test_a_hidden_value_leaves_its_key_unset_in_a_downloaded_site_file() -> None:
+    body = ask().body
+    assert isinstance(body, bytes)
+    client = Configuration.parse([("core-site.xml", body)])
+    assert client.get("dfs.replication") == "2"
+    assert [key for key, value in client.set_values() if "redacted" in value] == []
+    assert client.source("fs.s3a.secret.key") == "default"
+    assert as_json(name="fs.s3a.secret.key")["property"]["value"] == "<redacted>"
