@@ -48,6 +48,12 @@ export function note(text) {
   return element("p", { class: "muted note" }, text);
 }
 
+// In secure mode, only administrators see the names of files. The link makes a browser send its ticket.
+export function loginNote() {
+  return element("p", { class: "muted note" }, "Only administrators see the names of files. ",
+    element("a", { href: `?login=true${location.hash}` }, "Log in"));
+}
+
 // Shows a point in time. A narrow column breaks it between date and time.
 export function when(milliseconds) {
   if (!(milliseconds > 0)) return "–";

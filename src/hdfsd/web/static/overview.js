@@ -1,6 +1,6 @@
 // The overview tab of a NameNode's page: its state, and what needs attention in the cluster.
 
-import { fullMeter, fullShare, fullText, panel, space } from "/static/daemon.js";
+import { fullMeter, fullShare, fullText, loginNote, panel, space } from "/static/daemon.js";
 import { bytes, count, element, encoded, facts, inner, plural, show, state, table, time } from "/static/page.js";
 import { journalTable } from "/static/failovers.js";
 
@@ -76,7 +76,7 @@ function damagedFiles(info, system) {
   const directory = (path) => `/explorer.html#${encoded(path.replace(/\/[^/]*$/, "") || "/")}`;
   return system.MissingBlocks > 0 && element("details", { class: "panel", "data-key": "damaged" },
     element("summary", {}, `Files of the ${plural(system.MissingBlocks, "missing block")}`),
-    table("The first files with missing blocks", [
+    info.Withheld ? loginNote() : table("The first files with missing blocks", [
       { title: "File", value: (row) => row.path, cell: (row) => element("a", { href: directory(row.path) }, row.path), long: true },
       { title: "Block", value: (row) => row.block },
     ], rows, { caption: rows.length < system.MissingBlocks }));

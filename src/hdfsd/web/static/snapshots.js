@@ -1,11 +1,12 @@
 // The snapshot tab of a NameNode's page: the snapshottable directories, and each snapshot.
 
-import { panel } from "/static/daemon.js";
+import { loginNote, panel } from "/static/daemon.js";
 import { element, encoded, permissions, show, table, time } from "/static/page.js";
 
 const inFiles = (path) => element("a", { href: `/explorer.html#${encoded(path)}` }, path);
 
 export function showSnapshots({ SnapshotInfo: info }) {
+  if (info?.Withheld) return show("snapshots", panel("Snapshots", loginNote()));
   show(
     "snapshots",
     panel("Directories with snapshots", table("Snapshottable directories", [

@@ -1,5 +1,6 @@
 // The top of a NameNode's overview: whether the cluster is healthy, or what is wrong and what to do.
 
+import { loginNote } from "/static/daemon.js";
 import { count, element, json, plural, Refused, show, state, time } from "/static/page.js";
 
 const PATIENCE_MS = 20_000;
@@ -33,6 +34,7 @@ function banner(verdict) {
   return frame(
     verdict.status, headline(verdict), scope(verdict),
     problems.map(described),
+    verdict.withheld && problems.length > 0 && loginNote(),
     leftOut(counts.critical + counts.warning - problems.length),
     skipped.map((line) => element("div", { class: "finding" }, state("warn", "not checked"), element("p", {}, withCode(capital(line))))),
     advice.length > 0 && element("details", { "data-key": "advice" }, element("summary", {}, plural(counts.advice, "suggestion")),
