@@ -48,7 +48,8 @@ def md5_tag_in(head: Head) -> str | None:
 def tag_of(chunks: Iterable[bytes], part_bytes: int = 0) -> str:
     """Returns the ETag of data that is uploaded in parts of this size, or for 0 in one piece."""
     sums, room = [], 0
-    for view in map(memoryview, chunks):
+    for chunk in chunks:
+        view = memoryview(chunk)
         while view:
             if not room:
                 sums.append(hashlib.md5(usedforsecurity=False))
