@@ -39,6 +39,7 @@ from hdfsd.datanode.volumes.open_replicas import OpenReplicas
 from hdfsd.datanode.writes.pipeline import Hop
 from hdfsd.image.inodes import InodePacker
 from hdfsd.namenode.calls.block_access import BlockAccess
+from hdfsd.namenode.services import datanode as datanode_service
 from hdfsd.namenode.services.client_reads import ClientReads
 from hdfsd.namespace import mutate
 from hdfsd.namespace.mutate import leases as mutate_leases
@@ -53,6 +54,10 @@ def wrap(patch: MonkeyPatch, owner: Any, name: str, wrapper: Callable[..., Any])
     """Replaces a function by `wrapper`, which gets the original as its first argument."""
     original = getattr(owner, name)
     patch.setattr(owner, name, lambda *args, **options: wrapper(original, *args, **options))
+
+
+def accept_late_calls_of_a_datanode(patch: MonkeyPatch) -> None:
+    patch.setattr(datanode_service, "is_late", lambda *calls, registers=False: False)
 
 
 def hide_a_replica_that_awaits_recovery(patch: MonkeyPatch) -> None:

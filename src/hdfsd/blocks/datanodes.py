@@ -8,12 +8,14 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import islice
 from typing import Any
 
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.base.delays import Delays
 from hdfsd.base.errors import UnregisteredNode
 from hdfsd.base.ids import BlockId, NamespaceInfo
+from hdfsd.blocks.call_order import Origin
 from hdfsd.blocks.deletions import Deletions
 from hdfsd.blocks.events import NODE_RETURNED, STORAGE_FAILED, Events
 from hdfsd.blocks.node_index import ROOMY_BYTES, Entry, NodeIndex
@@ -21,6 +23,7 @@ from hdfsd.blocks.packed_deletions import Deletion
 from hdfsd.blocks.rowset import RowSet
 from hdfsd.blocks.topology.racks import DEFAULT_RACK, Racks
 from hdfsd.config.replicas.blocks import BlockSettings
+from hdfsd.config.second_replica import pipeline_min
 from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.wire.integers import int32
 from hdfsd.wire.messages import datanode, hdfs
@@ -218,6 +221,7 @@ class DataNode:
         "invalidate",
         "ip",
         "ipc_port",
+        "last_call",
         "last_report_ms",
         "last_report_wall_ms",
         "last_update_ms",
@@ -265,6 +269,8 @@ class DataNode:
         """Whether the connection of its last heartbeat or registration is open, as far as known."""
         self.link: object = None
         """The connection of its last heartbeat or registration. It is compared by identity."""
+        self.last_call: Origin | None = None
+        """The origin of its last accepted registration, heartbeat or report."""
         self.must_register = False
         self.stopping = False
         """Whether it has announced its stop and has not registered since."""
@@ -773,6 +779,18 @@ class DataNodeRegistry:
 
     def live_count(self) -> int:
         return sum(node.alive for node in self._nodes.values())
+
+    def pipeline_min(self, replication: int) -> int:
+        """Returns the fewest DataNodes that may acknowledge the bytes of a file (P21). A DataNode
+        is known even while it is dead, until the operator decommissions or removes it."""
+        known = (
+            node
+            for node in self._nodes.values()
+            if (node.in_service or node.admin_state in MAINTENANCE) and not node.disallowed
+        )
+        knows_two = len(list(islice(known, 2))) == 2
+        is_required = self._settings.requires_second_replica
+        return pipeline_min(replication, is_required=is_required, knows_two=knows_two)
 
     def stale_after_failover(self) -> None:
         """Marks all storages as stale: after a failover, a storage's contents are uncertain until

@@ -14,8 +14,10 @@ from typing import TypeVar
 from hdfsd.base.errors import IOFault, StandbyError
 from hdfsd.base.ids import Block, GenStamp
 from hdfsd.base.priorities import Priority
+from hdfsd.blocks.call_order import Origin, is_late
 from hdfsd.blocks.datanodes import DataNode
 from hdfsd.blocks.events import RECOVERY_DONE
+from hdfsd.blocks.located import register_command
 from hdfsd.editlog.limits import check_block_length
 from hdfsd.namenode.calls.admission import Admission
 from hdfsd.namenode.calls.checks import serves
@@ -36,6 +38,7 @@ from hdfsd.wire.stop_notice import STOP_NOTICE
 
 log = logging.getLogger(__name__)
 T = TypeVar("T")
+_LATE = "A newer call of this DataNode has overtaken this one"
 
 
 @serves(DATANODE_PROTOCOL)
@@ -77,9 +80,15 @@ class DatanodeService:
         self, request: datanode.RegisterDatanodeRequestProto, call: Call
     ) -> datanode.RegisterDatanodeResponseProto:
         self._context.racks.require_fit(request.registration.datanodeID, call.caller.address)
+        datanodes, origin = self._state.blocks.datanodes, _origin_of(call)
+        uuid = request.registration.datanodeID.datanodeUuid
+        if (known := datanodes.get(uuid)) and is_late(origin, known.last_call, registers=True):
+            raise IOFault(_LATE)
         accepted = self._state.blocks.heartbeats.register(
             request.registration, call.caller.address, self._clock.now_ms()
         )
+        if node := datanodes.get(uuid):
+            node.last_call = origin
         self._listen(accepted, call)
         identity, access = accepted.datanodeID, self._context.block_access
         accepted.keys.CopyFrom(access.keys_for(identity.datanodeUuid) if access else no_keys())
@@ -92,9 +101,26 @@ class DatanodeService:
         log_events(self._state, self._clock.now_ms())
         return datanode.RegisterDatanodeResponseProto(registration=accepted)
 
+    def _is_in_order(self, registration: datanode.DatanodeRegistrationProto, call: Call) -> bool:
+        """Records a DataNode's call, or returns False if it is late (blocks.call_order)."""
+        if node := self._state.blocks.datanodes.get(registration.datanodeID.datanodeUuid):
+            if is_late(origin := _origin_of(call), node.last_call):
+                log.info("a late %s of DataNode %s has no effect", call.method.name, node)
+                return False
+            node.last_call = origin
+        return True
+
+    def _require_order(self, registration: datanode.DatanodeRegistrationProto, call: Call) -> None:
+        if not self._is_in_order(registration, call):
+            raise IOFault(_LATE)
+
     def send_heartbeat(
         self, request: datanode.HeartbeatRequestProto, call: Call
     ) -> Answer[datanode.HeartbeatResponseProto]:
+        if not self._is_in_order(request.registration, call):
+            return datanode.HeartbeatResponseProto(
+                cmds=[register_command()], haStatus=self._ha_status()
+            )
         datanodes, uuid = self._state.blocks.datanodes, request.registration.datanodeID.datanodeUuid
         heartbeats, node = self._state.blocks.heartbeats, datanodes.get(uuid)
         is_long = node is not None and heartbeats.has_many_deletions(node)
@@ -110,11 +136,7 @@ class DatanodeService:
         self._listen(request.registration, call)
         reply = datanode.HeartbeatResponseProto(
             cmds=commands,
-            haStatus=hdfs_server.NNHAStatusHeartbeatProto(
-                state=HEARTBEAT_STATES[self._state.ha_state],
-                # DataNodes obey the active NameNode with the highest txid (P5).
-                txid=max(0, self._state.applied_txid),
-            ),
+            haStatus=self._ha_status(),
             # Old DataNodes read only `rollingUpgradeStatus`, and expect it to be absent once the
             # upgrade is finalized.
             rollingUpgradeStatus=None if upgrade is None or upgrade.finalized else upgrade,
@@ -125,6 +147,13 @@ class DatanodeService:
         if (pause_ms := heartbeats.invite(uuid)) is not None:
             invite(reply, pause_ms)
         return self._add_deletions(reply, request, node) if node and is_long else reply
+
+    def _ha_status(self) -> hdfs_server.NNHAStatusHeartbeatProto:
+        return hdfs_server.NNHAStatusHeartbeatProto(
+            state=HEARTBEAT_STATES[self._state.ha_state],
+            # DataNodes obey the active NameNode with the highest txid (P5).
+            txid=max(0, self._state.applied_txid),
+        )
 
     async def _add_deletions(
         self,
@@ -172,6 +201,7 @@ class DatanodeService:
     async def block_report(
         self, request: datanode.BlockReportRequestProto, call: Call
     ) -> datanode.BlockReportResponseProto:
+        self._require_order(request.registration, call)
         steps = self._state.blocks.reports.process_report(
             request, self._clock.now_ms(), self._clock.wall_ms()
         )
@@ -209,12 +239,14 @@ class DatanodeService:
     def cache_report(
         self, request: datanode.CacheReportRequestProto, call: Call
     ) -> datanode.CacheReportResponseProto:
+        self._require_order(request.registration, call)
         self._state.caching.report(request)
         return datanode.CacheReportResponseProto()
 
     def block_received_and_deleted(
         self, request: datanode.BlockReceivedAndDeletedRequestProto, call: Call
     ) -> Answer[datanode.BlockReceivedAndDeletedResponseProto]:
+        self._require_order(request.registration, call)
         node = self._count_report(request.registration)
         steps = self._state.blocks.reports.process_changes(request, self._clock.now_ms())
         for _ in steps:  # The report must begin before a later one can, and most never pause.
@@ -231,6 +263,7 @@ class DatanodeService:
         self, request: datanode.ErrorReportRequestProto, call: Call
     ) -> datanode.ErrorReportResponseProto:
         registration = request.registartion
+        self._require_order(registration, call)
         if request.errorCode == request.NOTIFY and request.msg == STOP_NOTICE:
             log.info("DataNode %s is stopping", registration.datanodeID.datanodeUuid)
             self._state.blocks.heartbeats.stop_announced(registration, self._clock.now_ms())
@@ -321,6 +354,10 @@ class DatanodeService:
         blocks.events.add(RECOVERY_DONE, recovery_id, agreed.block_id, outcome, inode_id=inode_id)
         log_events(self._state, context.clock.now_ms())
         return answer
+
+
+def _origin_of(call: Call) -> Origin:
+    return Origin(call.client_id, call.call_id, call.connection)
 
 
 def _report_priority(node: DataNode) -> Priority:

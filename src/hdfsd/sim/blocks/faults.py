@@ -3,7 +3,8 @@
 - DataNodes are killed, frozen and lose power, at a random time or at one of their next steps on the
   disk; all of them may lose power at once;
 - all DataNodes of a rack are killed;
-- they are cut off from each other, from the clients or from a NameNode;
+- they are cut off from each other, from the clients or from a NameNode, or their reports arrive
+  after newer ones;
 - a volume fails, and later comes back as it was or empty; a bit of a replica flips;
 - a volume hangs; a sync fails; a sector or an inode can't be read; a bit of a meta header flips;
 - a unit that its group can spare is spoiled and reported at once, so that other faults meet its
@@ -55,6 +56,7 @@ FAULTS = (
     "freeze datanode",
     "cut",
     "cut off a datanode",
+    "late report",
     "kill the active",
     "kill all namenodes",
     "freeze the active",
@@ -142,6 +144,7 @@ class BlockFaults(Nemesis):
             "freeze datanode": lambda: self._pause(self._node(self._some()).process),
             "cut": self._cut_two,
             "cut off a datanode": self._cut_off,
+            "late report": self._hold_report,
             "kill the active": lambda: self._kill_namenodes(*cluster.actives()),
             "kill all namenodes": lambda: self._kill_namenodes(*cluster.layout.namenodes),
             "freeze the active": self._freeze_active,
@@ -252,6 +255,15 @@ class BlockFaults(Nemesis):
         one = self._some()
         paths = [path for other in self._others(one) for path in ((one, other), (other, one))]
         self._repair_later(self.cut_paths(paths))
+
+    def _hold_report(self) -> None:
+        """Holds back a DataNode's next report until all faults end. The DataNode gives up on that
+        connection, or is restarted."""
+        name = self._some()
+        host = self._cluster.machines[name].host
+        self._repairs[self.world.fabric.hold(host, b"blockReceivedAndDeleted")] = None
+        if self._dice.chance(0.7):
+            self.world.loop.call_later(self._dice.fraction() / 2, self._kill, name)
 
     def _others(self, name: str) -> list[str]:
         names = (*self._names, *self._cluster.layout.namenodes, self._outside.name)

@@ -3,7 +3,7 @@
 It simulates the faults that the system must survive:
 
 - slow and uneven delivery; reads that end anywhere in a message;
-- connections that are reset while bytes are on their way;
+- connections that are reset while bytes are on their way, or deliver them after a newer one;
 - cuts in one direction or both: after a short one the bytes arrive, as TCP sends them again; in a
   long one both ends lose the connection after `give_up_ms`;
 - paths that lose a share of their packets, which TCP repeats after pauses that double;
@@ -178,6 +178,21 @@ class Fabric:
         if self._cuts.pop((source.ip, target.ip), None) is not None:
             self.loop.note(f"repair {source.name} -> {target.name}")
             self.changed()
+
+    def hold(self, source: SimHost, text: bytes) -> Callable[[], None]:
+        """Stops each present connection of a machine at the next data that contains `text`. What
+        was sent stays on its way after a close. Returns the function that delivers it."""
+        self.loop.note(f"hold the connections of {source.name} at {text.decode()}")
+        pipes = [end.pipe for end in source.transports]
+        for pipe in pipes:
+            pipe.held_at = text
+
+        def deliver() -> None:
+            for pipe in pipes:
+                pipe.held_at = None
+                pipe.pump()
+
+        return deliver
 
     def partition(self, near: Sequence[SimHost], far: Sequence[SimHost]) -> None:
         """Cuts both directions between two groups."""
@@ -481,6 +496,8 @@ class _Pipe:
         self._under_way: deque[tuple[float, bytes | _Closed]] = deque()
         self.lost_s: float | None = None
         """When a cut stopped the first item, while TCP backs off."""
+        self.held_at: bytes | None = None
+        """The text at which a relay or a queue on the way keeps the items back."""
         fabric.join(self)
 
     @property
@@ -515,6 +532,8 @@ class _Pipe:
             due_s, item = self._under_way[0]
             if due_s > loop.time():
                 self.fabric.later(due_s - loop.time(), self.pump)
+                return
+            if self.held_at and isinstance(item, bytes) and self.held_at in item:
                 return
             self._under_way.popleft()
             if isinstance(item, _Closed):

@@ -21,8 +21,10 @@ class FakeCall:
     """A call over its own connection."""
 
     caller = SimpleNamespace(user="hdfs", address="10.1.1.1")
+    method = SimpleNamespace(name="call")
 
-    def __init__(self):
+    def __init__(self, client_id=b"process", call_id=0):
+        self.client_id, self.call_id = client_id, call_id
         self.connection = self
         self.listeners = {}
 
@@ -239,6 +241,29 @@ def test_a_report_of_an_unknown_node_is_answered_with_register(service):
     request = datanode.BlockReportRequestProto(registration=registration(), blockPoolId=POOL)
     reply = asyncio.run(service.block_report(request, CALL))
     assert reply.cmd.cmdType == datanode.DatanodeCommandProto.RegisterCommand
+
+
+@pytest.mark.parametrize("newer", [FakeCall(b"restarted", 1), FakeCall(b"process", 6)])
+def test_the_calls_of_a_former_connection_have_no_effect(state, service, newer):
+    reg, late = register(service), FakeCall(b"process", 5)
+    service.register_datanode(datanode.RegisterDatanodeRequestProto(registration=reg), newer)
+    state.blocks.edits.add_block(
+        InodeId(16386), Block(BlockId(FIRST), 10, GenStamp(1001)), 1, False
+    )
+    change = {"block": {"blockId": FIRST, "genStamp": 1001, "numBytes": 10}, "status": "RECEIVED"}
+    report = datanode.BlockReceivedAndDeletedRequestProto(
+        registration=reg, blockPoolId=POOL, blocks=[{"storageUuid": "s0", "blocks": [change]}]
+    )
+    failure = datanode.ErrorReportRequestProto(registartion=reg, errorCode=3, msg="no disk")
+    with pytest.raises(IOFault, match="overtaken"):
+        service.block_received_and_deleted(report, late)
+    with pytest.raises(IOFault, match="overtaken"):
+        service.error_report(failure, late)
+    (command,) = service.send_heartbeat(heartbeat(reg), late).cmds
+    assert command.cmdType == command.RegisterCommand
+    assert state.blocks.blocks.safe_count == 0
+    service.block_received_and_deleted(report, newer)
+    assert state.blocks.blocks.safe_count == 1
 
 
 def test_incremental_reports_reach_the_map(state, service):
