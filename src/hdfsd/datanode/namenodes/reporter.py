@@ -58,10 +58,11 @@ class PendingChanges:
     def take(self, limit: int | None = None) -> list[BlockChange]:
         """Removes and returns the changes, oldest first, but no more than `limit`."""
         if limit is not None and limit < len(self.changes):
-            return [self.changes.pop(key) for key in list(islice(self.changes, limit))]
-        taken = list(self.changes.values())
-        self.changes.clear()
-        return taken
+            taken = [self.changes.pop(key) for key in list(islice(self.changes, limit))]
+        else:
+            taken = list(self.changes.values())
+            self.changes.clear()
+        return _without_replaced(taken) if len(taken) > 1 else taken
 
     def put_back(self, taken: Iterable[BlockChange]) -> None:
         """Restores changes whose report failed; newer changes of the
@@ -72,6 +73,20 @@ class PendingChanges:
         for key in [key for key in newer if key[1] in block_ids]:
             self.add(newer.pop(key))
         self.changes.update(newer)
+
+
+def _without_replaced(changes: list[BlockChange]) -> list[BlockChange]:
+    """Drops the news of a replica that a newer one on another volume has replaced. A report is
+    grouped by storage, so the NameNode might read the older replica last, and forget the newer."""
+    last = {one.block.block_id: one for one in changes}
+    if len(last) == len(changes):
+        return changes
+    return [
+        one
+        for one in changes
+        if one.status is BlockStatus.DELETED
+        or one.block.gen_stamp >= last[one.block.block_id].block.gen_stamp
+    ]
 
 
 @dataclass(slots=True)

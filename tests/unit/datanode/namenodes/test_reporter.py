@@ -36,6 +36,15 @@ def test_the_newest_change_of_a_block_is_reported_in_order() -> None:
     assert pending.take() == []
 
 
+def test_a_replica_that_a_newer_one_has_replaced_is_not_reported() -> None:
+    newer = BlockChange("DS-2", BlockStatus.RECEIVED, Block(BlockId(1), 5, GenStamp(1002)))
+    for status, wanted in ((BlockStatus.RECEIVED, 0), (BlockStatus.DELETED, 1)):
+        pending = PendingChanges()
+        pending.add(change(1, status))
+        pending.add(newer)
+        assert pending.take() == [*[change(1, status)] * wanted, newer]
+
+
 def test_changes_of_a_failed_report_do_not_replace_newer_ones() -> None:
     pending = PendingChanges()
     pending.add(change(1, BlockStatus.RECEIVED))
