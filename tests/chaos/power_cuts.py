@@ -43,11 +43,13 @@ LOOK_S = 15.0
 
 
 class BusySite(InitSite):
-    """A site on which storage policies move replicas within and between machines."""
+    """A minimal site on which storage policies move replicas within and between machines."""
 
     def __init__(self, root: Path, *options: str, file_system: str = EXT4) -> None:
         options = (*(f"-D{key}={value}" for key, value in BUSY.items()), SOON_DEAD, *options)
-        super().__init__(root, options=options, disks=[ROOT_DISK], file_system=file_system)
+        super().__init__(
+            root, options=options, disks=[ROOT_DISK], file_system=file_system, minimal=True
+        )
 
     def command_of(self, machine: str, role: str) -> Sequence[str | Path]:
         volumes = f"/var/lib/hdfsd/data,[{FURTHER_VOLUMES[machine]}]/var/lib/hdfsd/more"

@@ -15,6 +15,7 @@ from contextlib import contextmanager
 from signal import SIGCONT, SIGKILL, SIGSTOP, SIGTERM
 from typing import TypeVar
 
+from hdfsd.config.client_timeouts import RECOMMENDED
 from hdfsd.io.site import read_configuration
 from tests.chaos.java_clients import ACKNOWLEDGEMENTS, MACHINES, WRITERS, JavaClients
 from tests.interop.outages.causes import lose_power
@@ -64,7 +65,10 @@ class Rounds:
         self.count = 0
         self.active = self.standby = self._directory = ""
         """The roles are those at the start of the round."""
-        self._conf = read_configuration(str(site.conf))
+        own = read_configuration(str(site.conf))
+        self._conf = own.with_overrides(RECOMMENDED)
+        self._client_wait_s = own.get_duration_ms(CALL) / 1000 if site.is_minimal else 0
+        """The time for which Java's client waits for a silent NameNode with Hadoop's defaults."""
 
     def play(self, faults: Callable[[Rounds], None]) -> None:
         self.count += 1
@@ -119,7 +123,8 @@ class Rounds:
 
     def expect_writes(self) -> None:
         """Requires a write before Hadoop's long time-outs can have resolved the fault."""
-        if not self.writes_within(seconds := 0.9 * self.timeout_s(QUORUM), f"{CLIENT}-rpc"):
+        seconds = 0.9 * self.timeout_s(QUORUM) + self._client_wait_s
+        if not self.writes_within(seconds, f"{CLIENT}-rpc"):
             self.problems.append(f"{self._directory}: no write succeeded for {seconds:.0f} s")
 
     @contextmanager

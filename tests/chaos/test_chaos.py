@@ -168,7 +168,7 @@ def _at(line: str) -> float:
 
 
 @pytest.fixture(
-    params=[] if JOURNAL in ("init", "power") else [JOURNAL] if JOURNAL else list(KINDS)
+    params=[] if JOURNAL in ("init", "minimal", "power") else [JOURNAL] if JOURNAL else list(KINDS)
 )
 def chaos(
     request: pytest.FixtureRequest,

@@ -1,7 +1,8 @@
-"""Short and partial faults on three machines that run the unchanged files of `hdfsd init`.
+"""Short and partial faults on three machines with the files of `hdfsd init`, and with minimal ones.
 
     make chaos JOURNAL=init CHAOS=300 SEED=1               (only this run)
     make chaos JOURNAL=init ROUNDS=idle_active_is_deposed  (only these rounds, separated by commas)
+    make chaos JOURNAL=minimal                             (the same with minimal site files)
 
 Java clients work on each server and on a fourth machine during the rounds of short_faults.py.
 Porcupine must find their calls linearizable. At each acknowledgement, the disks of two machines
@@ -39,13 +40,13 @@ from tests.interop.outages.init_site import InitSite
 log = logging.getLogger(__name__)
 
 JOURNAL = os.environ.get("JOURNAL", "")
-SECONDS = int(os.environ.get("CHAOS", "60")) * (1 if JOURNAL else 0.35)
+SECONDS = int(os.environ.get("CHAOS", "60")) * (1 if JOURNAL else 0.25)
 SEED = int(os.environ.get("SEED", "1"))
 CHOSEN = [getattr(short_faults, name) for name in os.environ.get("ROUNDS", "").split(",") if name]
 pytestmark = [
     pytest.mark.chaos,
     pytest.mark.timeout(3 * SECONDS + 3600),
-    pytest.mark.skipif(JOURNAL not in ("", "init"), reason="JOURNAL names another run"),
+    pytest.mark.skipif(JOURNAL not in ("", "init", "minimal"), reason="JOURNAL names another run"),
 ]
 
 
@@ -57,8 +58,8 @@ def _programs(site_programs: None) -> None:
 class PlantedSite(InitSite):
     """A site whose daemons have a bug of tests/sim/planted.py, if one is named."""
 
-    def __init__(self, root: Path, plant: str) -> None:
-        super().__init__(root)
+    def __init__(self, root: Path, plant: str, *, minimal: bool = False) -> None:
+        super().__init__(root, minimal=minimal)
         self._plant = plant
 
     def command_of(self, machine: str, role: str) -> Sequence[str | Path]:
@@ -78,10 +79,11 @@ def endangered_files(calls: Sequence[Call]) -> list[str]:
     return [*(f"acknowledged bytes are lost: {call}" for call in lost), *first.values()]
 
 
-def test_short_faults_break_no_promise(tmp_path: Path) -> None:
+@pytest.mark.parametrize("files", [JOURNAL] if JOURNAL else ["init", "minimal"])
+def test_short_faults_break_no_promise(tmp_path: Path, files: str) -> None:
     log.info("seed %d, %d s, %s", SEED, SECONDS, tmp_path)
     plan = shuffled_forever(random.Random(SEED), CHOSEN or short_faults.ROUNDS)
-    with PlantedSite(tmp_path, os.environ.get("PLANT", "")) as site:
+    with PlantedSite(tmp_path, os.environ.get("PLANT", ""), minimal=files == "minimal") as site:
         clients = JavaClients(site)
         rounds = Rounds(site, clients, SEED)
         end_s = time.monotonic() + SECONDS

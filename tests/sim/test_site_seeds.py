@@ -13,7 +13,7 @@ from hdfsd.failover.takeover import cut_rule
 from hdfsd.failover.takeover.questions import NameNodeQuestions
 from hdfsd.namenode.ha import lifecycle, successor
 from hdfsd.sim import machine_seeds
-from hdfsd.sim.site_seeds import TOGETHER, Episode, Fault, init_options, run_seed
+from hdfsd.sim.site_seeds import TOGETHER, Episode, Fault, run_seed, site_options
 from tests.sim import planted
 
 pytestmark = pytest.mark.sim
@@ -26,11 +26,12 @@ BOTH_CUT = (Episode(Fault.BOTH_CUT, 3),)
 STALLS = (Episode(Fault.ACTIVE_STALLS, 6), Episode(Fault.JOURNALS_STALL, 3))
 
 
-def test_a_drawn_seed_holds_with_the_settings_of_init() -> None:
-    assert init_options(TOGETHER).items() >= RECOMMENDED.items()
-    result = machine_seeds.run_seed(5)
-    assert result.mix.startswith("init with")
-    assert not result.failure
+def test_drawn_seeds_hold_with_minimal_settings_and_with_those_of_init() -> None:
+    assert site_options(TOGETHER, is_minimal=False).items() >= RECOMMENDED.items()
+    assert site_options(TOGETHER, is_minimal=True).keys().isdisjoint(RECOMMENDED)
+    results = [machine_seeds.run_seed(seed) for seed in (5, 23)]
+    assert [one.mix.split()[0] for one in results] == ["minimal", "init"]
+    assert [one.failure for one in results] == ["", ""]
 
 
 @pytest.mark.parametrize(

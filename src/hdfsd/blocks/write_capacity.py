@@ -6,7 +6,6 @@ from collections.abc import Generator
 
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.blocks.placement.choice import storages_with_room
-from hdfsd.config.second_replica import pipeline_min
 from hdfsd.wire.messages import hdfs
 
 
@@ -28,6 +27,4 @@ def writable_nodes(blocks: BlockManager, block_size: int) -> Generator[None, Non
 
 def required_nodes(blocks: BlockManager, replication: int) -> int:
     """Returns the fewest DataNodes with which a file of this replication can be written."""
-    settings = blocks.settings
-    in_pipeline = pipeline_min(replication, is_required=settings.requires_second_replica)
-    return max(settings.replication_min, in_pipeline)
+    return max(blocks.settings.replication_min, blocks.datanodes.pipeline_min(replication))

@@ -8,7 +8,7 @@ same with changes of the set of JournalNodes, and `cluster-members` is `cluster`
 `dns` is `cluster` with a slow name service and with old addresses.
 `majority` is `journal` with long time-outs and one JournalNode that never returns.
 `old-copies` returns machines to earlier copies of their disks, without telling any daemon.
-`pipelines` has open files under short faults, with the settings of `hdfsd init`.
+`pipelines` has open files under short faults, with minimal settings or those of `hdfsd init`.
 `roles` is an almost idle cluster with deposed NameNodes and late calls.
 `ways-back` has an operator who rolls back, restores, bootstraps and brings back old files.
 `--pairs` runs one scenario of the journal world with a fault at every call, and at every pair of

@@ -28,7 +28,7 @@ from hdfsd.client.pipeline import (
     needs_replacement,
 )
 from hdfsd.client.silence.lost_datanodes import Spares
-from hdfsd.config.second_replica import PROTECTED_REPLICATION_MIN, SECOND_REPLICA_KEY, pipeline_min
+from hdfsd.config.second_replica import SECOND_REPLICA_KEY, pipeline_min
 from hdfsd.erasure.layout import Layout, layout_of
 from hdfsd.wire.checksum import BytesLike
 from hdfsd.wire.messages import client_namenode, data_transfer, hdfs, security
@@ -357,8 +357,8 @@ class BlockWriter(PipelineWriter):
         self._holders = self._targets
         """The last pipeline that the NameNode knows. Its DataNodes got all acknowledged bytes."""
         self._began_s = time.monotonic()
-        is_required = datanodes.settings.requires_second_replica
-        self._nodes_min = pipeline_min(file.replication, is_required=is_required)
+        self._known: set[str] = set()
+        """The DataNodes that this block was offered, or that the client had excluded."""
 
     def create(self, previous: hdfs.ExtendedBlockProto | None) -> None:
         """Allocates the block that follows `previous`, and connects to its DataNodes; if one does
@@ -368,6 +368,7 @@ class BlockWriter(PipelineWriter):
             excluded = self._datanodes.excluded
             self._located = self._calls.add(previous)
             self._targets = self._holders = Targets.of(self._located)
+            self._known.update(node.id.datanodeUuid for node in (*excluded, *self._targets.nodes))
             self._datanodes.probe_again(self._targets.nodes)
             if self._is_too_short:
                 self._calls.abandon(self._located.b)
@@ -407,6 +408,7 @@ class BlockWriter(PipelineWriter):
         """Opens an existing block for append. Raises HdfsdError."""
         self._located, self._targets = located, Targets.of(located)
         self._holders = self._targets
+        self._known.update(node.id.datanodeUuid for node in self._targets.nodes)
         self.offset = located.b.numBytes
         self._appended = True
         self._datanodes.probe_again(self._targets.nodes)
@@ -516,6 +518,14 @@ class BlockWriter(PipelineWriter):
     # -- replacements
 
     @property
+    def _nodes_min(self) -> int:
+        return pipeline_min(
+            self._file.replication,
+            is_required=self._datanodes.settings.requires_second_replica,
+            knows_two=len(self._known) > 1,
+        )
+
+    @property
     def _is_too_short(self) -> bool:
         return 0 < len(self._targets.nodes) < self._nodes_min
 
@@ -535,10 +545,11 @@ class BlockWriter(PipelineWriter):
 
     @property
     def _needs_second(self) -> bool:
-        """Whether the pipeline has one DataNode, which this client or its NameNode may refuse."""
-        is_protected = self._file.replication >= PROTECTED_REPLICATION_MIN
-        replaces = self._datanodes.settings.replace_datanode != "NEVER"
-        return self._is_too_short or (len(self._targets.nodes) == 1 and is_protected and replaces)
+        """Whether the pipeline has one DataNode, although the file should have more replicas."""
+        replaces = (
+            self._file.replication > 1 and self._datanodes.settings.replace_datanode != "NEVER"
+        )
+        return self._is_too_short or (len(self._targets.nodes) == 1 and replaces)
 
     def _add_second_datanode(self) -> None:
         """Extends a pipeline of one DataNode. Raises IOFault if that is required and fails."""

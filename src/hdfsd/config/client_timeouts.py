@@ -26,6 +26,5 @@ RECOMMENDED: Mapping[str, str] = MappingProxyType(
         "dfs.http.client.failover.max.attempts": "1500",
         "hdfsd.ha.standby.hold.timeout": "1500",
         "hdfsd.short-timeouts.ignored": "true",
-        "hdfsd.write.second-replica.required": "true",
     }
 )

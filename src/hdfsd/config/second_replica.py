@@ -13,15 +13,13 @@ PROTECTED_REPLICATION_MIN = 3
 rule would therefore end its stream at every failure."""
 
 
-def requires_second_replica(conf: Configuration) -> bool:
-    """Returns whether the rule applies. The files of hdfsd 0.4.0 lack its key, so they are
-    recognised by another key that they all set. With a default replication of 1, they were probably
-    made for a single DataNode."""
-    if is_set(conf, SECOND_REPLICA_KEY):
-        return conf.get_bool(SECOND_REPLICA_KEY)
-    return conf.get_bool("hdfsd.short-timeouts.ignored") and conf.get_int("dfs.replication") > 1
+def requires_second_replica(conf: Configuration) -> bool | None:
+    """Returns the site's choice, or None if the rule applies wherever two DataNodes are known."""
+    return conf.get_bool(SECOND_REPLICA_KEY) if is_set(conf, SECOND_REPLICA_KEY) else None
 
 
-def pipeline_min(replication: int, *, is_required: bool) -> int:
-    """Returns the fewest DataNodes that may acknowledge the bytes of a file."""
-    return 2 if is_required and replication >= PROTECTED_REPLICATION_MIN else 1
+def pipeline_min(replication: int, *, is_required: bool | None, knows_two: bool = True) -> int:
+    """Returns the fewest DataNodes that may acknowledge the bytes of a file. `is_required` is the
+    result of `requires_second_replica`."""
+    applies = knows_two if is_required is None else is_required
+    return 2 if applies and replication >= PROTECTED_REPLICATION_MIN else 1

@@ -17,6 +17,7 @@ Differences = Mapping[str, str | None]
 
 PROXY_PROVIDER = "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider"
 FENCING_KEY = "dfs.ha.fencing.methods"
+SYNC_ON_CLOSE_KEY = "dfs.datanode.synconclose"
 EXCLUDE_KEY, EXCLUDE_FILE = "dfs.hosts.exclude", "exclude"
 """Every cluster has this list of DataNodes to decommission. It is created empty, and only the
 operator changes it."""
@@ -25,7 +26,10 @@ COMMON: Mapping[str, str] = {
     "dfs.ha.automatic-failover.enabled": "true",
     # The JournalNodes refuse the edits of a replaced NameNode, so no other fencing is needed (P2).
     FENCING_KEY: "shell(/bin/true)",
-    "dfs.datanode.synconclose": "true",
+    # This is our default, but Hadoop's DataNodes may use the same files.
+    SYNC_ON_CLOSE_KEY: "true",
+    # The rule then also holds after a restart, while a NameNode knows only one DataNode.
+    SECOND_REPLICA_KEY: "true",
     **RECOMMENDED,
 }
 
@@ -54,10 +58,8 @@ LOCAL: Differences = {
     "hdfsd.short-timeouts.ignored": None,
     # All DataNodes share a disk, so they would all leave a pipeline when that disk is busy.
     DISK_KEY: "60s",
-    # Tests write with one DataNode, or after killing two of three.
-    SECOND_REPLICA_KEY: None,
-    # Test data need not survive a power cut, and each close would sync one disk three times.
-    "dfs.datanode.synconclose": None,
+    # All DataNodes share a machine, and tests write after killing two of three.
+    SECOND_REPLICA_KEY: "false",
     # A test that leaves no working NameNode gets its error within a minute instead of twelve.
     "dfs.client.failover.max.attempts": "100",
     "dfs.http.client.failover.max.attempts": "100",
@@ -99,6 +101,11 @@ LOCAL_WITH_STANDARD_PORTS: Differences = {
     "ha.health-monitor.rpc-timeout.ms": "45000",
 }
 
+LOCAL_AND_TEMPORARY: Mapping[str, str] = {
+    # The directory is deleted after the test, and each close would sync one disk three times.
+    SYNC_ON_CLOSE_KEY: "false",
+}
+
 EXCLUSION_MS = 500
 LOCAL_WITH_FAULTS: Mapping[str, str] = {
     # Clients would avoid a healed DataNode for ten minutes, and in a small cluster their files
@@ -112,7 +119,7 @@ def differences_of_init(datanodes: int) -> Differences:
     three replicas, or even for two."""
     return {
         "dfs.replication": str(datanodes) if datanodes < 3 else None,
-        SECOND_REPLICA_KEY: str(datanodes > 1).lower(),
+        SECOND_REPLICA_KEY: "true" if datanodes > 1 else None,
     }
 
 

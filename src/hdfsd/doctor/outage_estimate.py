@@ -15,14 +15,9 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.config.client_timeouts import RECOMMENDED
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import namenode_ids, nameservice_ids
-from hdfsd.config.second_replica import (
-    BEST_EFFORT_KEY,
-    MIN_REPLICATION_KEY,
-    SECOND_REPLICA_KEY,
-    requires_second_replica,
-)
 from hdfsd.config.settings.locks import session_timeout_ms, takeover_silence_ms
 from hdfsd.config.silence import pipeline_silence_ms
+from hdfsd.doctor.durability_advice import CHECKED_BY_CLIENTS
 
 AFTER_SILENCE_MS = 300
 """The time from the end of the takeover's silence until the other NameNode is active."""
@@ -38,8 +33,6 @@ SLOW_ZOOKEEPER = (
     " of zoo.cfg: 10 s with the usual values, and under a second with those of `hdfsd init`."
 )
 _REPLACE = "dfs.client.block.write.replace-datanode-on-failure"
-_CHECKED_BY_CLIENTS = {BEST_EFFORT_KEY: "false", MIN_REPLICATION_KEY: "2"}
-"""Hadoop's NameNodes accept a pipeline of one DataNode, so the clients must refuse it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,18 +125,14 @@ def _served_at_ms(conf: Configuration, at_ms: float, takeover_ms: int, *, is_hel
     return math.inf
 
 
-def advice_lines(conf: Configuration, *, is_hadoops: bool = False, datanodes: int = 0) -> list[str]:
-    """Returns the estimate for each nameservice, the settings that would shorten it, and those
-    that keep acknowledged bytes on two machines. Invalid values give no advice, because a rule
-    reports them."""
+def advice_lines(conf: Configuration, *, is_hadoops: bool = False) -> list[str]:
+    """Returns the estimate for each nameservice, and the settings that would shorten it. Invalid
+    values give no advice, because a rule reports them."""
     lines: list[str] = []
-    wanted = {**RECOMMENDED, **(_CHECKED_BY_CLIENTS if is_hadoops else {})}
+    wanted = {**RECOMMENDED, **(CHECKED_BY_CLIENTS if is_hadoops else {})}
     changes = {key: value for key, value in wanted.items() if conf.get(key) != value}
     is_shortened = False
     try:
-        if conf.get_int("dfs.replication") < 2 and datanodes < 2:
-            changes.pop(SECOND_REPLICA_KEY, None)  # A single DataNode could take no such file.
-        safety = _safety_advice(conf, changes, is_hadoops=is_hadoops)
         for service in filter(None, nameservice_ids(conf)):
             scoped = conf.scoped(service, "")
             now = estimate(scoped, is_hadoops=is_hadoops)
@@ -164,26 +153,7 @@ def advice_lines(conf: Configuration, *, is_hadoops: bool = False, datanodes: in
         ]
         if is_hadoops:
             lines.append("Hadoop's NameNodes fail calls that take longer than such a time-out.")
-    return lines + safety
-
-
-def _safety_advice(conf: Configuration, changes: dict[str, str], *, is_hadoops: bool) -> list[str]:
-    """Returns the advice for a site whose Java clients would continue with a single DataNode."""
-    keys = [key for key in (SECOND_REPLICA_KEY, *_CHECKED_BY_CLIENTS) if key in changes]
-    if not (keys and conf.get_bool(BEST_EFFORT_KEY)):
-        return []
-    text = (
-        "Writers may continue on a single DataNode, whose loss then destroys synced bytes. To"
-        " prevent that, put this into hdfs-site.xml of the clients and the NameNodes, and restart"
-        " them:"
-    )
-    if requires_second_replica(conf) and not is_hadoops:
-        text = (
-            "With these files, NameNodes of hdfsd 0.5.0 or later keep synced bytes on two machines;"
-            " upgrade older ones. Add this to hdfs-site.xml, so that the protection does not"
-            " depend on hdfsd.short-timeouts.ignored:"
-        )
-    return ["", text, *(f"  {key}={changes[key]}" for key in keys)]
+    return lines
 
 
 def _is_better(best: Outage, now: Outage) -> bool:

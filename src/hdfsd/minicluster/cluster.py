@@ -16,6 +16,7 @@ from shlex import quote
 
 from hdfsd.base.errors import ConfigError, HdfsdError, StorageError
 from hdfsd.base.ids import Address
+from hdfsd.config.site_defaults import LOCAL_AND_TEMPORARY
 from hdfsd.injection.records import CLIENT_SETTINGS
 from hdfsd.io.site import SITE_FILES, current_user
 from hdfsd.io.site_variables import site_variables
@@ -140,7 +141,10 @@ def _launched(
             is_of_test = mode is not None and mode.owner is not None
             record = record_for(directory, requested, port_base, ports, may_move=is_of_test)
             record = replace(record, mode=mode or RunMode())
-            defaults = CLIENT_SETTINGS if record.mode.faults else {}
+            defaults = {
+                **(CLIENT_SETTINGS if record.mode.faults else {}),
+                **(LOCAL_AND_TEMPORARY if record.mode.temporary else {}),
+            }
             plan = _with_environment(record.plan, defaults)
             _write_files(record, plan)
             launcher = afterwards.enter_context(closing(GuardedLauncher(record)))

@@ -308,7 +308,7 @@ def _with_all_faults(dice: SimDice) -> ClusterMix:
 
 def run_seed(seed: int, *, watch: Watch | None = None) -> SeedResult:
     """Runs one seed from start to verdict. Even seeds have one fault at a time; in every third of
-    them, that fault is packet loss. Every third odd seed has the settings of `hdfsd init`."""
+    them, that fault is packet loss. Every third odd seed has real site files (sim.site_seeds)."""
     if seed % 6 == 5:
         return site_seeds.run_seed(seed, watch=watch)
     dice = SimDice(f"machines seed {seed}")

@@ -1,4 +1,5 @@
-"""Driver. The world `pipelines`: open files on the three machines of `hdfsd init`.
+"""Driver. The world `pipelines`: open files on three machines, with minimal site files or those of
+`hdfsd init`.
 
 Writers flush, sync, close and append, on the servers' machines and outside. Each fault hits one
 DataNode for just longer than one of the time-outs, and the next fault follows soon. In some seeds,
@@ -35,7 +36,14 @@ from hdfsd.sim.ports.disk import DiskFaults
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.ports.world import Process, SimWorld
 from hdfsd.sim.seed_result import Scenario, SeedResult, Watch, run_scenario
-from hdfsd.sim.site_seeds import RESTART_MS, SERVERS, TOGETHER, InitCluster, init_options
+from hdfsd.sim.site_seeds import (
+    RESTART_MS,
+    SERVERS,
+    TOGETHER,
+    InitCluster,
+    draws_minimal,
+    site_options,
+)
 from hdfsd.wire.messages import Message
 from hdfsd.wire.messages import client_namenode as pb
 
@@ -68,12 +76,18 @@ class _Log:
 
 class PipelineRun(Nemesis):
     def __init__(
-        self, world: SimWorld, dice: SimDice, faults: Sequence[str], *, is_degraded: bool
+        self,
+        world: SimWorld,
+        dice: SimDice,
+        faults: Sequence[str],
+        *,
+        is_degraded: bool,
+        is_minimal: bool,
     ) -> None:
         super().__init__(world, Pace(tuple(faults), 0, 0, 0), dice)
         self.cluster = InitCluster(
             world,
-            init_options(TOGETHER),
+            site_options(TOGETHER, is_minimal=is_minimal),
             datanodes=SERVERS,
             restart_ms=RESTART_MS,
             session_ms=10_000,
@@ -251,8 +265,12 @@ def run_seed(
     world = SimWorld(f"world of pipelines {seed}", disk_faults=DiskFaults(stall_chance=0.0))
     if watch is not None:
         watch(world)
-    run = PipelineRun(world, dice.fork("faults"), only, is_degraded=is_degraded)
-    text = f"faults: {', '.join(only)}; {len(SERVERS) - is_degraded} DataNodes"
+    is_minimal = draws_minimal(dice)
+    run = PipelineRun(
+        world, dice.fork("faults"), only, is_degraded=is_degraded, is_minimal=is_minimal
+    )
+    site = "minimal site" if is_minimal else "site of init"
+    text = f"{site}; faults: {', '.join(only)}; {len(SERVERS) - is_degraded} DataNodes"
     with simulated_system():
         scenario = Scenario(text, run.scenario, run.cluster.checker, lambda: dict(run.counts))
         return run_scenario(seed, world, scenario)

@@ -1,4 +1,5 @@
-"""Driver. Seeds of the world `machines` that run the unchanged settings of `hdfsd init`.
+"""Driver. Seeds of the world `machines` that run the unchanged settings of `hdfsd init`, or as
+often the minimal ones of Hadoop's guide to high availability.
 
 The servers' machines have DataNodes with blocks, so that a restarted NameNode is in safe mode, and
 each of them has a client. A fault lasts just longer than one of the time-outs, and the next fault
@@ -8,7 +9,7 @@ may follow before the cluster has recovered. The lock service has a machine of i
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from itertools import product
@@ -47,6 +48,11 @@ TIMEOUT_KEYS = (
     "ha.failover-controller.graceful-fence.rpc-timeout.ms",
     "dfs.qjournal.write-txns.timeout.ms",
 )
+GUIDE_KEYS = (
+    *("fs.defaultFS", "ha.zookeeper.quorum", "dfs.nameservices", "dfs.ha.", "dfs.namenode."),
+    *("dfs.client.failover.proxy.", "dfs.journalnode.edits.dir", "dfs.datanode.data.dir"),
+)
+"""The beginnings of the keys of a minimal site."""
 RESTART_MS = 2_000
 """RestartSec of the systemd unit."""
 CUT_OFF_S = 3.0
@@ -84,19 +90,29 @@ class Episode:
         return f"after {self.after_s:.1f} s {self.fault.value} for {self.seconds:.1f} s"
 
 
-def init_options(layout: Layout) -> dict[str, str]:
-    """Returns the settings of `hdfsd init` without its paths, and the defaults of the keys
-    that the simulator's checks read."""
+def without_tuning(settings: Mapping[str, str]) -> dict[str, str]:
+    """Returns only the settings that Hadoop's guide asks for: names, addresses and directories."""
+    return {key: value for key, value in settings.items() if key.startswith(GUIDE_KEYS)}
+
+
+def site_options(layout: Layout, *, is_minimal: bool) -> dict[str, str]:
+    """Returns the settings of `hdfsd init` or the minimal ones without their paths, and the
+    defaults of the keys that the simulator's checks read."""
     placement = place(SERVERS, journalnodes=layout.journalnodes)
     written = settings_of(SitePlan(placement=placement, name=NAMESERVICE))
+    written = without_tuning(written) if is_minimal else written
     conf = Configuration.parse([], written)
     keys = (*written, *KEPT, "dfs.namenode.checkpoint.txns")
     paths = ("dfs.namenode.name.dir", "dfs.journalnode.edits.dir", "dfs.datanode.data.dir")
     return {key: str(conf.get(key)) for key in keys if key not in (*paths, "dfs.hosts.exclude")}
 
 
+def draws_minimal(dice: SimDice) -> bool:
+    return dice.fork("site files").chance(0.5)
+
+
 class SiteRun(ClusterRun):
-    """A cluster of `hdfsd init` that goes through a list of episodes."""
+    """A cluster with real site files that goes through a list of episodes."""
 
     cluster: BlockCluster
 
@@ -282,8 +298,9 @@ def run_seed(
     """Runs one seed from start to verdict. Given `episodes` run with separate JournalNodes."""
     dice = SimDice(f"site seed {seed}")
     layout = APART if episodes else dice.pick((TOGETHER, APART))
-    options = init_options(layout)
-    conf = Configuration.parse([], options)
+    is_minimal = not episodes and draws_minimal(dice)
+    options = site_options(layout, is_minimal=is_minimal)
+    conf = Configuration.parse([], site_options(layout, is_minimal=False))
     episodes = episodes or _draw(dice.fork("episodes"), conf)
     mix = ClusterMix(
         pace=Pace(faults=(), duration_ms=0, gap_ms=0, fault_ms=0),
@@ -301,9 +318,10 @@ def run_seed(
     if watch is not None:
         watch(world)
     run = SiteRun(world, mix, dice.fork("faults"), episodes)
-    text = "; ".join(
-        (f"init with journals on {', '.join(layout.journalnodes)}", *map(str, episodes))
+    site = (
+        f"{'minimal' if is_minimal else 'init'} with journals on {', '.join(layout.journalnodes)}"
     )
+    text = "; ".join((site, *map(str, episodes)))
     with simulated_system():
         return run_scenario(
             seed, world, Scenario(text, run.scenario, run.cluster.checker, run.counted)

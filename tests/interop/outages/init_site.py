@@ -1,4 +1,4 @@
-"""Adapter. Three machines that run the unchanged files of `hdfsd init`, and a fourth for clients.
+"""Adapter. Three machines with the files of `hdfsd init` or minimal ones, and a fourth for clients.
 
 Each of the three has a server of the lock service, a JournalNode and a DataNode. The first two also
 have a NameNode and its controller. The daemons are hdfsd's or Hadoop's.
@@ -24,6 +24,9 @@ from typing import Any, Self
 from kazoo.client import KazooClient
 
 from hdfsd.deploy.site_plan import ZOOKEEPER_UNIT
+from hdfsd.io.site import SITE_FILES, generic_options, read_configuration
+from hdfsd.minicluster.site_files import site_xml
+from hdfsd.sim.site_seeds import without_tuning
 from tests.interop import hadoop
 from tests.support.real.c_libraries import compiled
 from tests.support.real.commands import HDFSD, output_of, run_hdfsd
@@ -74,10 +77,13 @@ class InitSite:
         slow_disks: bool = False,
         disks: Sequence[str] = (),
         file_system: str = EXT4,
+        minimal: bool = False,
     ) -> None:
         """`hadoops` names processes that are Hadoop's, whatever the kind of the other `daemons`.
         `options` are further ones of `hdfsd init`. `slow_disks` prepares the machines for
-        `delay_syncs`, and needs a C compiler. Each server gets the `disks`, some of ALL_DISKS."""
+        `delay_syncs`, and needs a C compiler. Each server gets the `disks`, some of ALL_DISKS.
+        With `minimal`, the site files keep only the keys of Hadoop's guide, and the `options`."""
+        self.is_minimal = minimal
         self.root, self.daemons, self.lock, self.conf = root, daemons, lock, root / "conf"
         self.machines = SwitchedMachines(root, *SERVERS, CLIENT)
         self.processes = self.machines.processes
@@ -124,6 +130,8 @@ class InitSite:
         lock = ("--etcd", self._etcd_urls) if self.lock == ETCD else ()
         words = ("--user", USER, "--conf-dir", str(self.conf), *lock, *self._options)
         self.instructions = output_of(run_hdfsd("init", *SERVERS, *words))
+        if self.is_minimal:
+            self._remove_tuning()
         for machine in SERVERS:
             (self.machines.var_lib(machine) / "hdfsd-zookeeper").mkdir()
             self.start(machine, self.lock)
@@ -133,6 +141,13 @@ class InitSite:
             watch = partial(self.machines.call_on, machine, partial(self._watch, machine))
             self._watchers.append(threading.Thread(target=watch))
             self._watchers[-1].start()
+
+    def _remove_tuning(self) -> None:
+        conf = read_configuration(str(self.conf))
+        kept = without_tuning({key: entry.value for key, entry in conf.set_keys()})
+        kept |= generic_options(self._options, anywhere=True).overrides
+        for name in SITE_FILES:
+            (self.conf / name).write_text(site_xml(kept))
 
     def _start_services(self) -> None:
         """Starts the outside services, of which this site needs none."""

@@ -1,4 +1,4 @@
-"""A cluster with the files of `hdfsd init` loses power while Java's clients write."""
+"""A cluster with minimal site files loses power while Java's clients write."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ pytestmark = [
 
 
 def test_the_cluster_comes_back_with_all_that_it_has_acknowledged(tmp_path: Path) -> None:
-    site = InitSite(tmp_path, options=[SOON_DEAD], disks=[ROOT_DISK])
+    site = InitSite(tmp_path, options=[SOON_DEAD], disks=[ROOT_DISK], minimal=True)
     with site, closing(PowerCuts(site, seed=1)) as run:
         assert run.play(writes) == []
         assert run.workload.acknowledged.keys() >= {"hsync", "close", "append"}

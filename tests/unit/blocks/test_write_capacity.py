@@ -28,7 +28,7 @@ def test_only_a_datanode_that_gets_a_block_counts() -> None:
     world.add_node("good", storages=2)
     world.manager.decommission.set_lists(HostLists(excluded=[HostEntry("10.0.0.1")]))
     assert writable(world) == 1
-    assert len(world.manager.targets.choose_targets(5, BLOCK_BYTES, writer=None)) == 1
+    assert len(world.manager.targets.choose_targets(2, BLOCK_BYTES, writer=None)) == 1
 
 
 def test_a_silent_datanode_does_not_count_although_it_is_live() -> None:

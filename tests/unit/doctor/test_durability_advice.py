@@ -1,4 +1,4 @@
-"""Only sites that have not decided about `dfs.datanode.synconclose` are advised."""
+"""The advice for sites that run Hadoop's daemons."""
 
 from __future__ import annotations
 
@@ -21,3 +21,12 @@ def test_a_chosen_value_ends_the_advice(value: str) -> None:
 
 def test_the_files_of_a_client_get_no_advice() -> None:
     assert durability_advice(Configuration.defaults()) == []
+
+
+def test_clients_that_would_continue_on_one_datanode_are_advised() -> None:
+    replace = "dfs.client.block.write.replace-datanode-on-failure"
+    conf = Configuration.defaults().with_overrides({f"{replace}.best-effort": "true"})
+    assert durability_advice(conf)[-2:] == [
+        f"  {replace}.best-effort=false",
+        f"  {replace}.min-replication=2",
+    ]

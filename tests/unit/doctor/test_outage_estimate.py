@@ -9,7 +9,6 @@ import pytest
 
 from hdfsd.config.client_timeouts import RECOMMENDED
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.second_replica import BEST_EFFORT_KEY, MIN_REPLICATION_KEY, SECOND_REPLICA_KEY
 from hdfsd.doctor.outage_estimate import TCP_GIVES_UP_MS, Outage, advice_lines, estimate
 from tests.support.fakes.described_cluster import HA, SINGLE
 
@@ -96,14 +95,3 @@ def test_there_is_no_estimate_without_an_election_or_with_a_bad_value(
     values: Mapping[str, str],
 ) -> None:
     assert advice_lines(site(values)) == []
-
-
-def test_the_files_of_the_former_release_get_the_settings_for_a_second_replica() -> None:
-    former = {key: value for key, value in RECOMMENDED.items() if key != SECOND_REPLICA_KEY}
-    assert advice_lines(site({**HA, **former}))[-1] == f"  {SECOND_REPLICA_KEY}=true"
-    with_hadoop = advice_lines(site({**HA, **former}), is_hadoops=True)
-    assert with_hadoop[-2:] == [f"  {BEST_EFFORT_KEY}=false", f"  {MIN_REPLICATION_KEY}=2"]
-    assert SECOND_REPLICA_KEY not in " ".join(advice_lines(site({**HA, **RECOMMENDED})))
-    unprotected = site({**HA, **former, "dfs.replication": "1"})
-    assert "on a single DataNode" in advice_lines(unprotected, datanodes=3)[-2]
-    assert SECOND_REPLICA_KEY not in " ".join(advice_lines(unprotected, datanodes=1))

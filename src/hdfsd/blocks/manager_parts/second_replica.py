@@ -16,7 +16,7 @@ from hdfsd.blocks.datanodes import DataNode, DataNodeRegistry, Storage
 from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
 from hdfsd.blocks.placement.choice import Placement
 from hdfsd.config.replicas.blocks import BlockSettings
-from hdfsd.config.second_replica import SECOND_REPLICA_KEY, pipeline_min
+from hdfsd.config.second_replica import SECOND_REPLICA_KEY
 from hdfsd.wire.storage_policies import BlockStoragePolicy
 
 
@@ -39,8 +39,7 @@ class SecondReplica:
 
     def is_missing(self, replication: int, nodes: int) -> bool:
         """Returns whether the rule forbids a pipeline of so few DataNodes."""
-        least = pipeline_min(replication, is_required=self._settings.requires_second_replica)
-        return least > max(1, nodes)
+        return nodes < 2 and self._datanodes.pipeline_min(replication) == 2
 
     def check_pipeline(self, path: str, replication: int, node_uuids: Collection[str]) -> None:
         """Raises IOFault for a rebuilt pipeline that is too short. The block then keeps its

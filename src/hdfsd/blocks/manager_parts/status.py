@@ -168,7 +168,9 @@ class BlockStatus:
         settings, replication = self._settings, self._blocks.replication(row)
         if self._datanodes.now_ms - self._lifecycle.loaded_ms > settings.dead_after_ms:
             return False
-        written_to = pipeline_min(replication, is_required=settings.requires_second_replica)
+        written_to = self._datanodes.pipeline_min(replication)
+        if self._datanodes.now_ms < self._lifecycle.datanodes_until_ms:  # Others may register yet.
+            written_to = pipeline_min(replication, is_required=settings.requires_second_replica)
         reported = sum(node.has_reported_since_failover for node in self._datanodes.live())
         return max(1, reported, len(self._blocks.open[row].replicas)) < written_to
 

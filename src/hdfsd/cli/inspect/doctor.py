@@ -129,9 +129,8 @@ def main(arguments: Sequence[str]) -> int:
         else "\n".join(as_text(cluster, findings))
     )
     if not options.as_json:
-        datanodes = len(list(cluster.datanodes()))
-        outages = advice_lines(conf, is_hadoops=cluster.is_hadoops, datanodes=datanodes)
-        for line in (*outages, *durability_advice(conf)):
+        outages = advice_lines(conf, is_hadoops=cluster.is_hadoops)
+        for line in (*outages, *(durability_advice(conf) if cluster.is_hadoops else ())):
             print(line)
     if not (options.as_json or options.offline):
         print(f"\n{native.describe()}", flush=True)

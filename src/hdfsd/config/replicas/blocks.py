@@ -72,7 +72,7 @@ class BlockSettings:
     )
     """Whether the site's Java clients continue when they get no replacement for a DataNode."""
     sizes: Sizes = field(default=ORDINARY, kw_only=True)
-    requires_second_replica: bool = field(default=False, kw_only=True)
+    requires_second_replica: bool | None = field(default=None, kw_only=True)
     avoid_suspects_for_read: bool = setting("dfs.namenode.avoid.read.stale.datanode", unset=True)
     avoid_suspects_for_write: bool = setting("dfs.namenode.avoid.write.stale.datanode", unset=True)
     redundancy_interval_ms: int = setting("dfs.namenode.redundancy.interval.seconds")
@@ -155,6 +155,6 @@ class BlockSettings:
         )
         heartbeats_ms = settings.stale_heartbeats_min * settings.heartbeat_interval_ms
         settings.stale_interval_ms = max(settings.stale_interval_ms, heartbeats_ms)
-        if settings.requires_second_replica:
+        if settings.requires_second_replica is not False:
             settings.writers_continue |= (conf.get(MIN_REPLICATION_KEY) or "").strip() in ("1", "2")
         return settings

@@ -59,7 +59,7 @@ class DataTransferSettings:
     slow_unit_ms: int = setting("hdfsd.client.read.striped.slow.timeout")
     silence_ms: int = 0
     """The silence after which a DataNode is left if others answer; 0 for never."""
-    requires_second_replica: bool = False
+    requires_second_replica: bool | None = None
     security: DataPortSecurity = field(default_factory=DataPortSecurity)
     domain_socket: DomainSocketSettings = field(default_factory=DomainSocketSettings)
 

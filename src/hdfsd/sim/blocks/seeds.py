@@ -12,7 +12,8 @@ Each seed draws the following features, and the constants named `..._CHANCE` giv
   must also return to its racks and types;
 - erasure coding of all files (sim.blocks.striped_writer, sim.blocks.group_checks);
 - disks that hang or fail in one place;
-- dfs.datanode.synconclose, with which every closed file must survive all power failures;
+- no sync on close and no second replica; with the defaults, every closed file must survive all
+  power failures;
 - writers that delete open files, and a client that deletes whole trees (sim.blocks.tree_deleter);
 - NameNodes that suspect silent DataNodes (sim.blocks.suspicion_checks);
 - clients that leave silent servers before their time-outs.
@@ -29,6 +30,8 @@ from dataclasses import dataclass, replace
 
 from hdfsd.blocks.manager_parts.lifecycle import DROPPED_DELETIONS_MS
 from hdfsd.blocks.repair.removals import WRITER_GRACE_MS
+from hdfsd.config.second_replica import SECOND_REPLICA_KEY
+from hdfsd.config.site_defaults import SYNC_ON_CLOSE_KEY
 from hdfsd.erasure.layout import Layout
 from hdfsd.sim.blocks import suspicion_checks
 from hdfsd.sim.blocks.backlog import BACKLOG, BacklogRun
@@ -72,8 +75,9 @@ GROUP_RACKS_CHANCE = 0.7
 OPEN_DELETIONS_CHANCE = 0.4
 TREES_CHANCE = 0.25
 BAD_DISKS_CHANCE = 0.3
-SYNC_ON_CLOSE_CHANCE = 0.4
-SYNC_ON_CLOSE = "dfs.datanode.synconclose"
+UNPROTECTED_CHANCE = 0.5
+UNPROTECTED = {SYNC_ON_CLOSE_KEY: "false", SECOND_REPLICA_KEY: "false"}
+"""The settings of a site that prefers Hadoop's behaviour to hdfsd's defaults."""
 SAFE_MODE_THRESHOLD = "dfs.namenode.safemode.threshold-pct"
 CALM_CHANCE = 0.08
 CALM = ((ROLLING_RESTART,), (ROLLING_STOP,))
@@ -285,8 +289,8 @@ def run_seed(
     if trees or (not (only or mix.layout) and dice.fork("trees").chance(TREES_CHANCE)):
         mix = replace(mix, deletes_trees=True)
     disk_dice = dice.fork("disks")
-    if sync_on_close or (not only and disk_dice.chance(SYNC_ON_CLOSE_CHANCE)):
-        mix = replace(mix, options=mix.options | {SYNC_ON_CLOSE: "true"})
+    if not sync_on_close and (only or disk_dice.chance(UNPROTECTED_CHANCE)):
+        mix = replace(mix, options=mix.options | UNPROTECTED)
     if not only and mix.pace.faults not in CALM and disk_dice.chance(BAD_DISKS_CHANCE):
         mix = with_bad_disks(mix, disk_dice)
     if leftovers:
@@ -339,7 +343,7 @@ class BlockRun:
             is_calm=mix.has_only(ROLLING_RESTART),
             always_replaces=mix.has_only(ROLLING_STOP),
             deletes_open_files=mix.deletes_open_files,
-            sync_on_close=SYNC_ON_CLOSE in mix.options,
+            sync_on_close=SYNC_ON_CLOSE_KEY not in mix.options,
             on_first_flush=self._faults.note_first_flush,
         )
         self._obstacles: dict[str, str] = {}

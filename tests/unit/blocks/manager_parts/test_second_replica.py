@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.errors import IOFault
+from hdfsd.blocks.host_lists import HostEntry, HostLists
 from hdfsd.blocks.manager_parts.lifecycle import FIRST_DATANODE_MS
 from hdfsd.blocks.manager_parts.second_replica import DataNodeAwaited
 from hdfsd.wire.storage_policies import HOT
@@ -37,6 +38,21 @@ def test_exclusions_are_obeyed_while_two_datanodes_are_left(site) -> None:
     assert new_block(site, "bc") in ("ab", "ac")
     assert len(new_block(site, "abc")) == 2
     assert new_block(site, "bc", replication=2) == "a"
+
+
+def test_by_default_the_rule_follows_the_known_datanodes(worlds) -> None:
+    world = worlds()
+    world.tick(FIRST_DATANODE_MS)
+    nodes(world, "a")
+    assert new_block(world) == "a"
+    nodes(world, "b")
+    world.tick(3_600_000)
+    world.add_node("a")
+    with pytest.raises(IOFault, match="needs two DataNodes"):
+        new_block(world)
+    excluded = HostEntry(world.storage("b").node.ip)
+    world.manager.decommission.set_lists(HostLists(excluded=[excluded]))
+    assert new_block(world) == "a"
 
 
 def test_a_new_block_prefers_the_datanode_that_has_returned(site) -> None:

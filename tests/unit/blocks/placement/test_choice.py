@@ -186,7 +186,7 @@ def test_a_node_whose_connection_ended_gets_no_new_blocks_while_others_are_left(
     without_connection(world, "b")
     assert chosen(world) == ["a", "c"]
     assert chosen(world, favored=["b:9866"]) == ["a", "c"]
-    assert chosen(world, excluded=["uuid-a", "uuid-c"]) == ["b"], "it may have come back"
+    assert chosen(world, 1, excluded=["uuid-a", "uuid-c"]) == ["b"], "it may have come back"
     pipeline = [world.storage("a"), world.storage("c")]
     (more,) = world.manager.targets.choose_additional(1, 1 << 20, writer=None, existing=pipeline)
     assert more.node.host == "b"

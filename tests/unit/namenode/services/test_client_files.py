@@ -101,10 +101,16 @@ def pipeline_of(block: Block, newer: Block) -> c.UpdatePipelineRequestProto:
         newBlock=extended(newer),
         newNodes=[
             hdfs.DatanodeIDProto(
-                datanodeUuid="uuid-d1", ipAddr="", hostName="", xferPort=1, infoPort=1, ipcPort=1
+                datanodeUuid=f"uuid-{name}",
+                ipAddr="",
+                hostName="",
+                xferPort=1,
+                infoPort=1,
+                ipcPort=1,
             )
+            for name in ("d1", "d2")
         ],
-        storageIDs=["d1-s0"],
+        storageIDs=["d1-s0", "d2-s0"],
     )
 
 
@@ -602,7 +608,7 @@ def test_a_pipeline_continues_with_a_newer_generation_stamp() -> None:
     assert len(renewed.locs) == 3
     rig.ask("update_pipeline", pipeline_of(block, newer), call_id=20)
     assert stored(rig, block) == (newer, BlockState.UNDER_CONSTRUCTION)
-    (target,) = rig.state.blocks.status.expected(block.block_id)
+    target, _ = rig.state.blocks.status.expected(block.block_id)
     assert target.node.host == "d1"
     before = rig.dump()
     rig.ask("update_pipeline", pipeline_of(block, newer), call_id=20)
