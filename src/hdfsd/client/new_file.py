@@ -47,6 +47,9 @@ class NewFile:
     """The name of the erasure coding policy; None for that of the directory."""
     checksum: ChunkChecksum | None = None
     """The checksums that a copy keeps from its source; None for dfs.checksum.type."""
+    keeps_access: bool = False
+    """Whether the mode is only a default, so that `client.replacement` gives the file the mode, the
+    ACL and, where it may, the owner and group of a file that it replaces."""
 
     @property
     def placement(self) -> tuple[int, ...]:

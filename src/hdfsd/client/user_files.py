@@ -38,9 +38,12 @@ from hdfsd.client.file_reader import (
     readable_blocks,
     with_last_locations,
 )
+from hdfsd.client.file_writer import FileWriter
+from hdfsd.client.namenode_files import NameNodeFiles
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.piece_reader import pieces_from
 from hdfsd.client.proxy import NameNodeProxy
+from hdfsd.client.replacement import Replacement
 from hdfsd.client.silence.lost_datanodes import LostDataNodes
 from hdfsd.client.striped.group_reader import StripedFile
 from hdfsd.config.settings.client import ClientSettings
@@ -169,21 +172,20 @@ class UserFiles:
     # -- writing
 
     async def create(self, path: str, new: NewFile) -> AsyncWriter:
-        """Creates a file and returns its writer. Raises HdfsdError."""
+        """Returns the writer of a file that replaces an old one only when it is complete. Raises
+        HdfsdError."""
+        replacement = Replacement(NameNodeFiles(self._call), path, new)
+        writer = await self._in_thread(lambda: replacement.create(self._create))
+        return self._async_writer(writer, replacement)
+
+    def _create(self, path: str, new: NewFile) -> tuple[FileWriter, int]:
         request = create_request(path, new, self._datanodes.client_name, self._settings)
         for _ in create_attempts():
             with suppress(RetryStartFile):
-                created = await self._namenode.call("create", request)
+                created = self._call("create", request)
                 break
         file = _writable(path, created.fs, new)
-        return await self._async_writer(file, created, lambda: self._delete(file))
-
-    async def _delete(self, file: WritableFile) -> None:
-        # Deletes a file by its id, because another client may have replaced it meanwhile.
-        request = client_namenode.DeleteRequestProto(
-            src=f"/.reserved/.inodes/{file.file_id}", recursive=False
-        )
-        await self._namenode.call("delete", request)
+        return self._writer_of(file, created), file.file_id
 
     async def append(self, path: str) -> AsyncWriter:
         """Opens a file for append and returns its writer. Raises HdfsdError."""
@@ -191,7 +193,9 @@ class UserFiles:
             src=path, clientName=self._datanodes.client_name, flag=client_namenode.APPEND
         )
         answer = await self._namenode.call("append", request)
-        writer = await self._async_writer(_writable(path, answer.stat), answer, undo=None)
+        make = partial(self._writer_of, file := _writable(path, answer.stat), answer)
+        makes_calls = is_encrypted(answer) or file.layout is not None
+        writer = self._async_writer(await self._in_thread(make) if makes_calls else make(), None)
         if answer.HasField("block"):
             try:
                 await writer.continue_after(answer.block)
@@ -200,16 +204,13 @@ class UserFiles:
                 raise
         return writer
 
-    async def _async_writer(
-        self, file: WritableFile, opened: Opened, undo: Callable[[], Awaitable[None]] | None
-    ) -> AsyncWriter:
-        make = partial(writer_of, self._call, self._datanodes, file, opened, self._cipher_of)
-        makes_calls = is_encrypted(opened) or file.layout is not None
+    def _writer_of(self, file: WritableFile, opened: Opened) -> FileWriter:
+        return writer_of(self._call, self._datanodes, file, opened, self._cipher_of)
+
+    def _async_writer(self, writer: FileWriter, replacement: Replacement | None) -> AsyncWriter:
+        heartbeat_ms = self._settings.data.heartbeat_ms
         return AsyncWriter(
-            await self._in_thread(make) if makes_calls else make(),
-            self._threads,
-            heartbeat_ms=self._settings.data.heartbeat_ms,
-            undo=undo,
+            writer, self._threads, heartbeat_ms=heartbeat_ms, replacement=replacement
         )
 
     async def _in_thread(self, work: Callable[[], T]) -> T:

@@ -110,8 +110,7 @@ class ShellHandle(Handle):
         return self.filesystem.read(self.path, Span(start))
 
     def write(self, chunks: Iterator[bytes], new: NewFile) -> None:
-        overwrite, lazy = (bool(new.flags & FLAGS[name]) for name in ("OVERWRITE", "LAZY_PERSIST"))
-        self.filesystem.write(self.path, chunks, overwrite, lazy_persist=lazy)
+        self.filesystem.write(self.path, chunks, bool(new.flags & FLAGS["OVERWRITE"]))
 
     def append(self, chunks: Iterator[bytes], *, syncs_blocks: bool) -> None:
         self.filesystem.append(self.path, chunks, False)
@@ -152,8 +151,9 @@ class LocalHandle(ShellHandle):
         return super().read(start)
 
     def write(self, chunks: Iterator[bytes], new: NewFile) -> None:
-        os.close(os.open(self.path, os.O_CREAT | os.O_WRONLY, new.unmasked_mode))
-        super().write(chunks, new)
+        assert isinstance(self.filesystem, LocalFileSystem)
+        overwrite = bool(new.flags & FLAGS["OVERWRITE"])
+        self.filesystem.write(self.path, chunks, overwrite, new.unmasked_mode)
 
 
 class ClusterHandle(ShellHandle):

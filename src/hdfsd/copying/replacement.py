@@ -1,14 +1,17 @@
-"""Adapter. Writes a file so that a failed copy leaves nothing under the final name."""
+"""Adapter. Runs `client.replacement` on handles, for callers that choose the temporary name."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from dataclasses import replace
 from itertools import chain, islice
+from typing import Any, cast
 
-from hdfsd.base.errors import HdfsdError, LinkError
-from hdfsd.client.new_file import NewFile
-from hdfsd.copying.handles import Handle
+from hdfsd.base.errors import LinkError
+from hdfsd.client.new_file import FLAGS, NewFile
+from hdfsd.client.replacement import TAKEN, Files, Replacement
+from hdfsd.copying.handles import ClusterHandle, Handle, LocalHandle
+from hdfsd.fs.replaced_files import files_of
 
 
 def write_copy(
@@ -21,32 +24,61 @@ def write_copy(
     finish: Callable[[], None] | None = None,
     overwrite: bool = True,
     is_tidied_later: bool = False,
+    exists: bool = False,
 ) -> None:
     """Writes the file `written`, and renames it unless it is `target` itself. `begin` runs before
     the first byte, and `finish` before the rename. After a failure the file is deleted, except that
-    with `is_tidied_later` no time is spent on a cluster that does not answer."""
-    is_ours = written is not target
+    with `is_tidied_later` no time is spent on a cluster that does not answer.
+
+    `exists` says that the caller has seen a file at `target`. With `new.keeps_access`, the copy
+    then gets that file's mode and ACL, after `finish`."""
+    files = cast(Files, _HandleFiles(written, target))
+    flags = new.flags & ~FLAGS["OVERWRITE"] | (FLAGS["OVERWRITE"] if overwrite else 0)
+    replacement = Replacement(files, target.path, replace(new, flags=flags))
+    has_access = isinstance(target, ClusterHandle | LocalHandle)
+    first = replace(replacement.prepare(exists=exists and has_access), flags=new.flags)
+    if written is not target:
+        replacement.written = written.path
 
     def data() -> Iterator[bytes]:
-        nonlocal is_ours
         # An error before this point has left the old target as it was.
-        is_ours |= not written.writes_atomically
+        if not written.writes_atomically:
+            replacement.written = written.path
+        # Unlike a lease, a descriptor does not notice that another copy has taken the name.
+        if isinstance(written, LocalHandle) and (created := files.entry(written.path)):
+            replacement.file_id = created.file_id
         if begin:
             begin()
         yield from chunks
 
     try:
-        written.write(data(), new)
-        is_ours = True
+        written.write(data(), first)
+        replacement.written = written.path
         if finish:
             finish()
-        if written is not target:
-            written.move(target, overwrite=overwrite)
+        replacement.commit()
     except BaseException as error:
-        if is_ours and not (is_tidied_later and isinstance(error, LinkError)):
-            with suppress(HdfsdError, OSError):  # The first error is the one to report.
-                written.discard()
+        is_foreign = written is target and isinstance(error, TAKEN)
+        if not (is_foreign or (is_tidied_later and isinstance(error, LinkError))):
+            replacement.discard()
         raise
+
+
+class _HandleFiles:
+    """The calls of a replacement for two handles. Object stores need only the two own methods."""
+
+    def __init__(self, written: Handle, target: Handle) -> None:
+        self._written, self._target = written, target
+
+    def move(self, source: str, target: str, *, overwrite: bool) -> None:
+        self._written.move(self._target, overwrite=overwrite)
+
+    def delete(self, path: str, file_id: int | None = None) -> None:
+        self._written.discard()
+
+    def __getattr__(self, name: str) -> Any:
+        assert isinstance(self._target, ClusterHandle | LocalHandle)
+        return getattr(files_of(self._target.filesystem), name)
 
 
 def prefetched(chunks: Iterator[bytes]) -> Iterator[bytes]:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from hdfsd.client.acl_texts import ACCESS, DEFAULT, AclEntry, acl_entry
+from hdfsd.client.access import with_mode_entries
+from hdfsd.client.acl_texts import ACCESS, DEFAULT, AclEntry
 
 
 def access_entries(entries: Iterable[AclEntry]) -> list[AclEntry]:
@@ -15,11 +16,5 @@ def access_entries(entries: Iterable[AclEntry]) -> list[AclEntry]:
 def whole_acl(stored: Iterable[AclEntry], mode: int) -> list[AclEntry]:
     """Returns the entries that a NameNode lists, with those that follow from the mode
     (AclUtil.getAclFromPermAndEntries)."""
-    access = access_entries(stored)
-    return [
-        acl_entry(AclEntry.USER, ACCESS, mode >> 6 & 7),
-        *access,
-        acl_entry(AclEntry.MASK if access else AclEntry.GROUP, ACCESS, mode >> 3 & 7),
-        acl_entry(AclEntry.OTHER, ACCESS, mode & 7),
-        *(entry for entry in stored if entry.scope == DEFAULT),
-    ]
+    defaults = [entry for entry in stored if entry.scope == DEFAULT]
+    return with_mode_entries(access_entries(stored), mode) + defaults

@@ -36,6 +36,7 @@ from hdfsd.client.file_reader import (
 )
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.idle_streams import IdleStreams
+from hdfsd.client.namenode_files import has_acl
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.older_calls import OlderCalls
 from hdfsd.client.proxy import NameNodeProxy, namenodes_behind
@@ -93,11 +94,10 @@ T = TypeVar("T")
 ALL = (1 << 63) - 1
 CREATE, OVERWRITE = client_namenode.CREATE, client_namenode.OVERWRITE
 APPEND, NEW_BLOCK = client_namenode.APPEND, client_namenode.NEW_BLOCK
-LAZY_PERSIST = client_namenode.LAZY_PERSIST
 LISTING_PAGES_MAX = 1 << 20
 IDLE_STREAMS_MAX = 32
-_ACL_BIT, _ENCRYPTED_BIT = 1 << 12, 1 << 13
-"""The bits of a permission that Hadoop 2 sends instead of flags (FsPermissionExtension)."""
+_ENCRYPTED_BIT = 1 << 13
+"""The bit of a permission that Hadoop 2 sends instead of a flag (FsPermissionExtension)."""
 QUOTA_TYPES = ("SSD", "DISK", "ARCHIVE", "PROVIDED", "NVDIMM")
 """The storage types that can have a quota, in the order of Hadoop's StorageType."""
 STORAGE_TYPES = ("RAM_DISK", *QUOTA_TYPES)
@@ -127,6 +127,7 @@ class HdfsFileSystem:
         self.uri = f"hdfs://{authority}"
         self.user = user or login_of(settings.security).user
         self.home = f"{settings.home_prefix}/{self.user}"
+        self.umask = settings.umask
         self._conf = conf
         self._settings = settings
         self._authority = authority
@@ -378,19 +379,8 @@ class HdfsFileSystem:
         request = client_namenode.GetBlockLocationsRequestProto(src=path, offset=0, length=ALL)
         return locations_in(self._call("getBlockLocations", request), path)
 
-    def write(
-        self, path: str, chunks: Iterator[bytes], overwrite: bool, *, lazy_persist: bool = False
-    ) -> None:
-        """Creates a file. With `lazy_persist`, one DataNode gets the data and may acknowledge it
-        before it is on disk."""
-        flags = CREATE | OVERWRITE if overwrite else CREATE
-        mode = 0o666
-        if lazy_persist:
-            # Hadoop's shell applies the umask even where a default ACL would replace it.
-            mode &= ~self._settings.umask
-            flags |= LAZY_PERSIST
-        masked = mode & ~self._settings.umask
-        new = NewFile(flags, masked, mode, replication=1 if lazy_persist else None)
+    def write(self, path: str, chunks: Iterator[bytes], overwrite: bool) -> None:
+        new = NewFile(CREATE | OVERWRITE if overwrite else CREATE, 0o666 & ~self.umask, 0o666)
         with self.create(path, new) as writer:
             for chunk in chunks:
                 writer.write(chunk)
@@ -717,7 +707,7 @@ def _status_of(row: Any, path: str) -> FileStatus:
         accessed_ms=row.access_time,
         replication=row.block_replication,
         block_size=row.blocksize,
-        has_acl=bool(row.flags & hdfs.HdfsFileStatusProto.HAS_ACL or bits & _ACL_BIT),
+        has_acl=has_acl(row),
         erasure_coding=layout_of(row.ecPolicy).name if row.HasField("ecPolicy") else "",
         file_id=row.fileId,
         is_encrypted=bool(row.flags & hdfs.HdfsFileStatusProto.HAS_CRYPT or bits & _ENCRYPTED_BIT),

@@ -11,6 +11,7 @@ import os
 import posixpath
 import struct
 from collections.abc import Iterator
+from functools import partial
 from itertools import zip_longest
 
 from hdfsd.base.errors import HdfsdError
@@ -84,10 +85,12 @@ def _mismatch(path: str, at: int, step: int, found: bytes, stored: bytes) -> Hdf
     return HdfsdError(where if expected is None else f"{where} exp: {expected[0]} got: {got[0]}")
 
 
-def write(path: str) -> None:
+def write(path: str, mode: int = 0o666) -> None:
     """Writes the checksum file of a file."""
     checksum = ChunkChecksum(ChecksumType.CRC32)
-    with open(path, "rb") as source, open(checksum_path(path), "wb") as target:
+    forget(path)
+    opener = partial(os.open, mode=mode)
+    with open(path, "rb") as source, open(checksum_path(path), "xb", opener=opener) as target:
         target.write(_HEADER.pack(MAGIC, checksum.bytes_per_checksum))
         while data := source.read(_READ_BYTES):
             target.write(checksum.crcs(data))

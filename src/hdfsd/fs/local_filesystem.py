@@ -76,12 +76,12 @@ class LocalFileSystem:
         """Returns None, because local files have no such checksum, as in Hadoop."""
         return None
 
-    def write(
-        self, path: str, chunks: Iterator[bytes], overwrite: bool, *, lazy_persist: bool = False
-    ) -> None:
+    def write(self, path: str, chunks: Iterator[bytes], overwrite: bool, mode: int = 0o666) -> None:
         # FileSystem.create creates missing parents, for local files too.
         local_trees.make_directories(os.path.dirname(path))
-        with open(path, "wb" if overwrite else "xb") as target:
+        with open(
+            path, "wb" if overwrite else "xb", opener=functools.partial(os.open, mode=mode)
+        ) as target:
             local_checksums.forget(path)
             for chunk in chunks:
                 target.write(chunk)

@@ -19,6 +19,7 @@ from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.fs.os_errors import os_error
 from hdfsd.fs.paused_reads import PausedReads
 from hdfsd.fs.runners import ThreadRunner
+from hdfsd.fs.wrappers import close_wrappers
 
 log = logging.getLogger(__name__)
 
@@ -66,6 +67,10 @@ class Session:
         self._starting = threading.RLock()
         self._closed = threading.Event()
 
+    @property
+    def is_closed(self) -> bool:
+        return self._closed.is_set()
+
     def _sweep_later(self) -> None:
         if (now_s := time.monotonic()) >= self._sweep_due_s:
             self._sweep_due_s = now_s + SWEEP_S
@@ -104,9 +109,15 @@ class Session:
         file after all that."""
         failures = []
         try:
+            if complete:
+                files = (one.file() for one in self.uploads.copy() if one.discard is None)
+                close_wrappers([file for file in files if file is not None])
             for upload in self.uploads.copy():
                 try:
-                    upload.close(complete=complete)
+                    if upload.discard is None:
+                        upload.close(complete=complete)
+                    else:
+                        upload.give_up(deletes=complete)
                 except OSError as error:
                     failures.append(error)
         finally:
@@ -152,6 +163,10 @@ class Upload:
         self.writer = writer
         self.is_closed = False
         self.failure: OSError | None = None
+        self.file: Callable[[], object] = lambda: None
+        """A weak reference to the program's file object, whose wrappers may hold data back."""
+        self.discard: Callable[[], None] | None = None
+        """Deletes the file. It is set if the file must be written whole or not at all."""
         self._lock = threading.RLock()
 
     def run(self, step: Callable[[FileWriter], None]) -> None:
@@ -188,6 +203,13 @@ class Upload:
             finally:
                 self.is_closed = True
                 self._end()
+
+    def give_up(self, *, deletes: bool = True) -> None:
+        """Ends the upload as failed, and calls `discard`."""
+        self.failure = self.failure or OSError(errno.EIO, "the file was not finished", self.path)
+        self.close(complete=False)
+        if deletes and self.discard is not None and self.session.pid == os.getpid():
+            self.discard()
 
     def _end(self) -> None:
         self.session.uploads.discard(self)

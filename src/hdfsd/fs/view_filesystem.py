@@ -177,11 +177,9 @@ class ViewFileSystem:
         filesystem, there = self.mounted(path, "open")
         return filesystem.block_hosts(there)
 
-    def write(
-        self, path: str, chunks: Iterator[bytes], overwrite: bool, *, lazy_persist: bool = False
-    ) -> None:
+    def write(self, path: str, chunks: Iterator[bytes], overwrite: bool) -> None:
         filesystem, there = self.mounted(path, "create")
-        filesystem.write(there, chunks, overwrite, lazy_persist=lazy_persist)
+        filesystem.write(there, chunks, overwrite)
 
     def append(self, path: str, chunks: Iterator[bytes], new_block: bool) -> None:
         filesystem, there = self.mounted(path, "append")

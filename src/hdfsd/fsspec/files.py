@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import io
+import weakref
 from collections.abc import Callable
+from contextlib import ExitStack
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -11,6 +13,7 @@ from fsspec import AbstractFileSystem
 from fsspec.spec import AbstractBufferedFile
 
 from hdfsd.client.file_writer import FileWriter
+from hdfsd.client.replacement import Replacement
 from hdfsd.fs.os_errors import os_errors
 from hdfsd.fs.session import Upload
 from hdfsd.fsspec.read_ahead import ReadAhead
@@ -160,13 +163,52 @@ class WriteFile(AbstractBufferedFile):  # type: ignore[misc]
     packet."""
 
     def __init__(
-        self, fs: AbstractFileSystem, path: str, mode: str, upload: Upload, *, offset: int = 0
+        self,
+        fs: AbstractFileSystem,
+        path: str,
+        mode: str,
+        upload: Upload,
+        replacement: Replacement | None = None,
+        *,
+        autocommit: bool = True,
+        offset: int = 0,
     ) -> None:
-        """Wraps an upload. In a transaction, the upload has a temporary path, which `commit`
-        renames to `path`."""
-        self._upload = upload
-        super().__init__(fs, path, mode, autocommit=upload.path == path)
+        """Wraps an upload. Only an append has no `replacement`."""
+        self._upload, self._replacement = upload, replacement
+        self._is_whole = False
+        super().__init__(fs, path, mode, autocommit=autocommit)
         self.loc = offset
+        upload.file = weakref.ref(self)
+
+    def end_with(self, context: ExitStack) -> None:
+        """Lets the end of `context` complete the file, or delete it after an error."""
+        assert self._replacement is not None
+        self._upload.discard, self._is_whole = self._replacement.discard, True
+        context.push(self._end_whole)
+
+    def _end_whole(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind is not None:
+            self._upload.give_up()
+        else:
+            self._complete(renames=self.autocommit)
+
+    def _complete(self, *, renames: bool) -> None:
+        assert self._replacement is not None
+        try:
+            self._upload.close()
+            if self._upload.failure is not None:
+                raise self._upload.failure
+            if renames:
+                with os_errors(self.path):
+                    self._replacement.commit()
+        except BaseException:
+            self._discard()
+            raise
+
+    def _discard(self) -> None:
+        assert self._replacement is not None
+        self._upload.discard = self._replacement.discard
+        self._upload.give_up()
 
     @property
     def closed(self) -> bool:
@@ -207,33 +249,28 @@ class WriteFile(AbstractBufferedFile):  # type: ignore[misc]
 
     def close(self) -> None:
         """Completes the file. Raises OSError if this or any earlier write has failed."""
-        self._upload.close()
+        if not self._is_whole:
+            self._upload.close()
 
     def commit(self) -> None:
         """Gives the file of a transaction its name."""
-        if self.autocommit:
-            return
-        self.close()
-        if self._upload.failure is not None:
-            raise self._upload.failure
-        with os_errors(self.path):
-            self.fs._clusters.files.move(self._upload.path, self.path, overwrite=self.mode == "wb")
+        if not self.autocommit:
+            self._complete(renames=True)
 
     def discard(self) -> None:
         """Deletes the file of a transaction."""
-        if self.autocommit:
-            return
-        self._upload.close(complete=False)
-        with os_errors(self.path):
-            self.fs._clusters.files.delete(self._upload.path, recursive=False)
+        if not self.autocommit:
+            self._discard()
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        # A failed write must not be reported a second time while its exception is propagating.
-        self._upload.close(complete=kind is None or self._upload.failure is None)
+        if not self._is_whole:
+            # A failed write must not be reported a second time while its exception is propagating.
+            self._upload.close(complete=kind is None or self._upload.failure is None)
 
     def __hash__(self) -> int:
         return id(self)
 
     def __del__(self) -> None:
-        if not self.closed and self._upload.failure is None:
-            self._upload.session.close_unasked(self._upload.close)
+        upload = self._upload
+        if not self.closed and upload.failure is None:
+            upload.session.close_unasked(upload.give_up if self._is_whole else upload.close)

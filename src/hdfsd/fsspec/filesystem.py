@@ -8,7 +8,6 @@ import io
 import os
 import stat
 import time
-import uuid
 import weakref
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -19,7 +18,8 @@ from pathlib import PurePath
 from shutil import copyfileobj
 from typing import Any, Self
 
-from fsspec.utils import stringify_path
+from fsspec.callbacks import DEFAULT_CALLBACK, Callback
+from fsspec.utils import isfilelike, stringify_path
 
 from hdfsd.base import paths, uris
 from hdfsd.base.errors import ConfigError, HdfsdError, NotBuilt
@@ -33,11 +33,13 @@ from hdfsd.fs.filesystem_types import FileSystem, NotFound, status_or_none
 from hdfsd.fs.mount_table import has_table
 from hdfsd.fs.os_errors import os_error, os_errors
 from hdfsd.fsspec import infos, locations
+from hdfsd.fsspec.downloads import local_file
 from hdfsd.fsspec.files import ReadFile, WriteFile
 from hdfsd.fsspec.infos import Info
 from hdfsd.fsspec.many_files import ManyFiles
 from hdfsd.fsspec.overlap import WIDTH, outcomes, width_of
 from hdfsd.fsspec.read_ahead import ReadAhead
+from hdfsd.fsspec.uploads import Creation, WholeFile
 from hdfsd.io.security.login import login_of
 from hdfsd.io.site import read_configuration
 
@@ -230,6 +232,15 @@ class HdfsdFileSystem(ManyFiles):
         except _MISSING:
             return None
 
+    def _has_name(self, path: str) -> bool:
+        try:
+            return status_or_none(self._clusters.files, path) is not None
+        except HdfsdError as error:
+            failure = os_error(error, path)
+            if failure.errno in (errno.ENOENT, errno.ENOTDIR, errno.EACCES, errno.EINVAL):
+                return False
+            raise failure from error
+
     def exists(self, path: StrPath, **kwargs: Any) -> bool:
         return self._type(path) is not None
 
@@ -302,7 +313,7 @@ class HdfsdFileSystem(ManyFiles):
 
     def glob(self, path: StrPath, maxdepth: int | None = None, **kwargs: Any) -> Any:
         """Returns the matching paths. Like Python's glob, it omits forbidden directories."""
-        return super().glob(stringify_path(path), maxdepth, **{"on_error": "omit", **kwargs})
+        return super().glob(path, maxdepth, **{"on_error": "omit", **kwargs})
 
     def du(
         self,
@@ -373,7 +384,6 @@ class HdfsdFileSystem(ManyFiles):
                 raise _error(errno.ENOENT, path)
 
     def _matches(self, paths: StrPath | Sequence[StrPath]) -> list[str]:
-        """Expands patterns. An existing name such as `a[1]` means itself, and never `a1`."""
         names: list[str] = []
         for path in [paths] if isinstance(paths, str | os.PathLike) else paths:
             name = self._absolute(path)
@@ -454,7 +464,7 @@ class HdfsdFileSystem(ManyFiles):
         `block_size`. For reading, `block_size` is the size of the buffer."""
         file = super().open(path, mode, *args, **kwargs)
         if isinstance(file, io.TextIOWrapper) and file.writable():
-            # `close` of the file system could not reach text that waits in the wrapper.
+            # In a cycle of garbage, the file may be closed before its wrapper.
             file.reconfigure(write_through=True)
         return file
 
@@ -465,6 +475,7 @@ class HdfsdFileSystem(ManyFiles):
         block_size: int | None = None,
         autocommit: bool = True,
         cache_options: Mapping[str, Any] | None = None,
+        whole: WholeFile | None = None,
         **kwargs: Any,
     ) -> ReadFile | WriteFile:
         path = self._absolute(path)
@@ -473,15 +484,16 @@ class HdfsdFileSystem(ManyFiles):
         if mode not in ("wb", "xb", "ab"):
             raise NotImplementedError(f"HDFS has no mode {mode!r}: use r, w, a or x")
         kwargs.pop("cache_type", None)
+        mode = "xb" if whole and whole.is_exclusive else mode
         new = self._new_file(block_size, overwrite=mode == "wb", **kwargs)
         if mode != "ab":
-            return self._create(path, mode, new, autocommit=autocommit)
+            return self._create(path, mode, new, whole, autocommit=autocommit)
         if not autocommit:
             raise NotImplementedError("an append can't be undone, so no transaction can have one")
         with self._at(path) as (hdfs, _):
             status = status_or_none(hdfs, path)
         if status is None:
-            return self._create(path, mode, new, autocommit=True)
+            return self._create(path, mode, new, None, autocommit=True)
         with os_errors(path):
             session, there = self._clusters.holding(path, "append")
             # The last group of an erasure-coded file can't grow.
@@ -505,7 +517,7 @@ class HdfsdFileSystem(ManyFiles):
         *,
         overwrite: bool,
         replication: int | None = None,
-        permission: int = 0o666,
+        permission: int | None = None,
         favored_nodes: Sequence[str] = (),
     ) -> NewFile:
         if not all(name.rpartition(":")[2].isdigit() and ":" in name for name in favored_nodes):
@@ -517,31 +529,33 @@ class HdfsdFileSystem(ManyFiles):
                 f"the block size {size} is no multiple of dfs.bytes-per-checksum"
                 f" ({settings.data.bytes_per_checksum})"
             )
+        mode = 0o666 if permission is None else permission
         return NewFile(
             FLAGS["CREATE"] | (FLAGS["OVERWRITE"] if overwrite else 0),
-            mode=permission & ~settings.umask,
-            unmasked_mode=permission,
+            mode=mode & ~settings.umask,
+            unmasked_mode=mode,
             replication=None if replication is None else _positive("replication", replication),
             block_size=size,
             favored_nodes=tuple(favored_nodes),
+            keeps_access=permission is None,
         )
 
-    def _create(self, path: str, mode: str, new: NewFile, *, autocommit: bool) -> WriteFile:
-        written = path
-        if not autocommit:
-            if (kind := self._type(path)) == "directory" or (kind and mode == "xb"):
-                raise _error(errno.EEXIST if mode == "xb" else errno.EISDIR, path)
-            # Hadoop's jobs and Arrow's data sets skip names that begin with a dot.
-            written = f"{path.rpartition('/')[0]}/.{uuid.uuid4().hex}._COPYING_"
+    def _create(
+        self, path: str, mode: str, new: NewFile, whole: WholeFile | None, *, autocommit: bool
+    ) -> WriteFile:
+        kind = None if autocommit else self._type(path)
+        if kind == "directory" or (kind and mode == "xb"):
+            raise _error(errno.EEXIST if mode == "xb" else errno.EISDIR, path)
         try:
             with os_errors(path):
-                session, there = self._clusters.holding(written, "create")
-                upload = session.upload(written, session.hdfs.create(there, new))
+                creation = Creation(self._clusters, path)
+                return creation.open(
+                    self, mode, new, whole, autocommit=autocommit, exists=bool(kind)
+                )
         except OSError as error:
             if mode == "xb" and error.errno in (errno.EISDIR, errno.EBUSY):
                 raise _error(errno.EEXIST, path, error.strerror) from error
             raise
-        return WriteFile(self, path, mode, upload)
 
     def _ranges(self, path: str) -> FileRanges:
         with os_errors(path):
@@ -574,14 +588,45 @@ class HdfsdFileSystem(ManyFiles):
         """Writes a whole file. The mode "create" fails atomically if the file exists."""
         if mode not in ("overwrite", "create"):
             raise ValueError(f'mode is {mode!r}, but must be "overwrite" or "create"')
-        # A value of the wrong type is refused before the old content is lost.
-        view = memoryview(value)
-        with self.open(path, "xb" if mode == "create" else "wb", **kwargs) as file:
+        view, letters = memoryview(value), "xb" if mode == "create" else "wb"
+        with WholeFile() as whole, self.open(path, letters, whole=whole, **kwargs) as file:
             file.write(view)
 
-    def put_file(self, lpath: StrPath, rpath: StrPath, *args: Any, **kwargs: Any) -> None:
-        # The inherited method would create the parents of a relative path under the root.
-        super().put_file(lpath, self._absolute(rpath), *args, **kwargs)
+    def write_text(self, path: StrPath, value: str, *args: Any, **kwargs: Any) -> int:
+        with WholeFile() as whole:
+            return int(super().write_text(path, value, *args, whole=whole, **kwargs))
+
+    def put_file(
+        self,
+        lpath: StrPath,
+        rpath: StrPath,
+        callback: Callback = DEFAULT_CALLBACK,
+        mode: str = "overwrite",
+        **kwargs: Any,
+    ) -> None:
+        with WholeFile(is_exclusive=mode == "create") as whole:
+            # The inherited method would create the parents of a relative path under the root.
+            super().put_file(lpath, self._absolute(rpath), callback, mode, whole=whole, **kwargs)
+
+    def get_file(
+        self,
+        rpath: StrPath,
+        lpath: Any = None,
+        callback: Callback = DEFAULT_CALLBACK,
+        outfile: Any = None,
+        **kwargs: Any,
+    ) -> None:
+        if outfile is not None or isfilelike(lpath):
+            super().get_file(rpath, lpath, callback, outfile, **kwargs)
+        elif self.isdir(rpath):
+            os.makedirs(lpath, exist_ok=True)
+        else:
+            os.makedirs(os.path.dirname(os.path.abspath(lpath)), exist_ok=True)
+            with self.open(rpath, "rb", **kwargs) as reading, local_file(lpath) as writing:
+                callback.set_size(getattr(reading, "size", None))
+                count = None
+                while count != 0:
+                    callback.relative_update(count := writing.write(reading.read(self.blocksize)))
 
     def cp_file(self, path1: StrPath, path2: StrPath, **kwargs: Any) -> None:
         """Copies a file through this process, because HDFS can't copy."""
@@ -595,7 +640,7 @@ class HdfsdFileSystem(ManyFiles):
         with self.open(source, "rb", cache_type="none") as reading:
             if source == target:
                 raise _error(errno.EINVAL, source, "the source and the target are the same file")
-            with self.open(target, "wb", **kwargs) as writing:
+            with WholeFile() as whole, self.open(target, "wb", whole=whole, **kwargs) as writing:
                 copyfileobj(reading, writing, self.blocksize)
 
 

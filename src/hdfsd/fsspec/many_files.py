@@ -11,14 +11,14 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache, partial
 from typing import Any
 
-from fsspec import AbstractFileSystem
 from fsspec.callbacks import DEFAULT_CALLBACK, Callback
 
+from hdfsd.fsspec.literal_names import LiteralNames, LocalNames
 from hdfsd.fsspec.overlap import WIDTH, outcomes, overlapped
 from hdfsd.fsspec.overlapped_writes import CopyPlan, copy_all, write_all
 
 
-class ManyFiles(AbstractFileSystem):  # type: ignore[misc]
+class ManyFiles(LiteralNames):
     """The base class of HdfsdFileSystem, which implements `_width` and `_slices`."""
 
     def _width(self, paths: Iterable[object], default: int, batch_size: int | None = None) -> int:
@@ -84,6 +84,7 @@ class ManyFiles(AbstractFileSystem):  # type: ignore[misc]
         batch_size: int | None = None,
         **kwargs: Any,
     ) -> None:
+        rpath, lpath = self._paired(rpath, lpath, LocalNames(), recursive, maxdepth, kwargs)
         get = partial(super().get, rpath, lpath, recursive, maxdepth=maxdepth, **kwargs)
         pairs, width = self._plan(get, batch_size, kwargs)
         if width > 1 and _are_distinct([os.path.realpath(local) for local, _ in pairs]):
@@ -101,12 +102,25 @@ class ManyFiles(AbstractFileSystem):  # type: ignore[misc]
         batch_size: int | None = None,
         **kwargs: Any,
     ) -> None:
+        lpath, rpath = LocalNames()._paired(lpath, rpath, self, recursive, maxdepth, kwargs)
         put = partial(super().put, lpath, rpath, recursive, maxdepth=maxdepth, **kwargs)
         pairs, width = self._plan(put, batch_size, kwargs)
         if width > 1 and _are_distinct([self._strip_protocol(remote) for _, remote in pairs]):
             copy_all(partial(self.put_file, **kwargs), pairs, callback, width)
         else:
             put(callback=callback)
+
+    def copy(
+        self,
+        path1: Any,
+        path2: Any,
+        recursive: bool = False,
+        maxdepth: int | None = None,
+        on_error: str | None = None,
+        **kwargs: Any,
+    ) -> None:
+        path1, path2 = self._paired(path1, path2, self, recursive, maxdepth, kwargs)
+        super().copy(path1, path2, recursive, maxdepth, on_error, **kwargs)
 
     def pipe(
         self, path: Any, value: bytes | None = None, batch_size: int | None = None, **kwargs: Any

@@ -293,7 +293,8 @@ def test_a_failed_write_is_reported_again_by_close(
             step()
         assert raised.value.errno == errno.EDQUOT
     assert file.closed
-    fs.pipe_file(f"{top}/f", b"small", block_size=MIB)
+    with fs.open(f"{top}/f", "wb", block_size=MIB) as file:
+        file.write(b"small")
 
 
 # -- content

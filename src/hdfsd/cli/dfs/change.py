@@ -296,4 +296,7 @@ class Touchz(Command):
 
     @staticmethod
     def _make(item: Item) -> None:
-        item.filesystem.write(item.path, iter(()), True)
+        # This import would slow down the other commands of this module.
+        from hdfsd.cli.dfs.file_copy import CopyOptions, write_file
+
+        write_file(iter(()), item, CopyOptions(overwrite=True, direct=True))

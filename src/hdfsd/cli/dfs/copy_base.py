@@ -18,16 +18,18 @@ from hdfsd.cli.dfs.copy_progress import CopyProgress
 from hdfsd.cli.dfs.copy_threads import CopyThreads
 from hdfsd.cli.dfs.destination import CommandWithDestination
 from hdfsd.cli.dfs.file_copy import (
-    COPYING_SUFFIX,
     PLAIN_ATTRIBUTES,
     Attribute,
     CopyOptions,
+    first_mode_of,
+    hide_directory,
     keep_attributes,
     prepare_directory,
     refuse_one_raw,
     write_file,
 )
 from hdfsd.client.file_reader import Span
+from hdfsd.client.replacement import COPYING_SUFFIX
 from hdfsd.fs.filesystems import FileSystems
 
 THREADS = 32
@@ -144,12 +146,15 @@ class CopyCommand(CommandWithDestination):
         try:
             target = self.place_of(directory) if was_new else self.target_of(directory)
             refuse_one_raw(directory, target)
+            mode = first_mode_of(directory, self.copying.kept)
             if not target.exists:
-                target.filesystem.make_directory(target.path, 0o777, True)
+                target.filesystem.make_directory(target.path, mode or 0o777, True)
                 target.refresh()
                 self.in_new_directory = True
             elif not target.is_directory:
                 raise PathError(target.text, "Is not a directory")
+            elif mode is not None:
+                hide_directory(directory, target, mode)
             prepare_directory(directory, target)
             self.destination = target
             with super().inside(directory):

@@ -2,22 +2,35 @@
 
 from __future__ import annotations
 
+import os
+import posixpath
 from collections.abc import Collection, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum
 
 from hdfsd.base.paths import RESERVED_RAW as RAW
 from hdfsd.base.paths import ZONE_XATTR
 from hdfsd.cli.common.paths_and_commands import Item, PathError
+from hdfsd.client.access import Access, first_mode
 from hdfsd.client.new_file import FLAGS, NewFile
+from hdfsd.client.replacement import (
+    COPYING_SUFFIX,
+    give_access,
+    hidden_sibling,
+    require_replaceable,
+)
 from hdfsd.copying.attributes import HandleAttributes, xattrs_of
 from hdfsd.copying.handles import ShellHandle, handle_of
 from hdfsd.copying.replacement import prefetched, write_copy
 from hdfsd.copying.rules import Kept, Rules
 from hdfsd.fs import local_checksums
+from hdfsd.fs.filesystem_types import FileSystem
 from hdfsd.fs.filesystems import HdfsFileSystem, LocalFileSystem
+from hdfsd.fs.replaced_files import files_of
+from hdfsd.fs.webhdfs.filesystem import WebHdfsFileSystem
 
-COPYING_SUFFIX = "._COPYING_"
+NAME_BYTES_MAX = 255
+"""The longest name of local file systems, and by default of HDFS."""
 
 
 class Attribute(Enum):
@@ -55,32 +68,111 @@ def write_file(
     deletes the partial file."""
     if target.exists and (target.is_directory or not options.overwrite):
         raise PathError(target.text, "File exists")
-    written = final = ShellHandle(target.filesystem, target.path)
+    filesystem, path = target.stored("create")
+    kept_mode = first_mode_of(source, options.kept) if source else None
+    is_local = isinstance(filesystem, LocalFileSystem)
     # A target with the source's time may be the source itself under another address.
     may_be_source = (
         source and target.status and source.need().modified_ms == target.status.modified_ms
     )
-    if may_be_source or not options.direct:
-        written = ShellHandle(target.filesystem, target.path + COPYING_SUFFIX)
-        if source and written.path.endswith(f"/{source.need().name}"):
-            written.path += COPYING_SUFFIX  # The temporary file must not replace the source.
+    # The readers of a local file could go on reading, whatever its new mode.
+    has_readers = is_local and kept_mode is not None and os.path.isfile(path)
+    written = final = handle_of(filesystem, path)
+    if may_be_source or has_readers or not options.direct:
+        written = handle_of(filesystem, _temporary_path(path, source))
+        if target.status and not is_local:
+            require_replaceable(files_of(filesystem), path, target.status.owner)
+        if is_local:
+            filesystem.delete(written.path, False)  # A leftover would pass on its mode.
     elif target.exists:
         chunks = prefetched(chunks)
-    flags = FLAGS["OVERWRITE"] if options.overwrite or not options.direct else 0
-    new = NewFile(flags | (FLAGS["LAZY_PERSIST"] if options.lazy_persist else 0), 0o666, 0o666)
+    new = _new_file(filesystem, options, kept_mode, is_temporary=written is not final)
     key = _attributes(source, written).apply if source and source.path.startswith(RAW) else None
     # Without its key, a file reads as ciphertext, so the key precedes the data. WebHDFS may create
     # the file only when the data arrives.
-    begin = key if isinstance(target.filesystem, HdfsFileSystem) else None
-    write_copy(chunks, new, written, final, begin=begin, finish=key, overwrite=options.overwrite)
-    if options.with_checksums and isinstance(target.filesystem, LocalFileSystem):
-        local_checksums.write(target.path)
+    begin = key if isinstance(filesystem, HdfsFileSystem) else None
+    write_copy(
+        chunks,
+        new,
+        written,
+        final,
+        begin=begin,
+        finish=key,
+        overwrite=options.overwrite,
+        exists=target.exists and (not is_local or os.path.isfile(path)),
+    )
+    if options.with_checksums and is_local:
+        _write_checksums(filesystem, path)
+
+
+def _write_checksums(filesystem: FileSystem, path: str) -> None:
+    """Writes a checksum file with the access of its file, whose short contents it would reveal."""
+    files, sums = files_of(filesystem), local_checksums.checksum_path(path)
+    local_checksums.write(path, 0o600)
+    if (wanted := files.entry(path)) and (present := files.entry(sums)):
+        give_access(files, sums, wanted.access, present.access)
+
+
+def _temporary_path(path: str, source: Item | None) -> str:
+    """Returns Hadoop's temporary name, unless that is too long or the name of the source."""
+    name = posixpath.basename(path) + COPYING_SUFFIX
+    if len(os.fsencode(name)) > NAME_BYTES_MAX or (source and source.need().name == name):
+        return hidden_sibling(path)
+    return path + COPYING_SUFFIX
+
+
+def _new_file(
+    filesystem: FileSystem, options: CopyOptions, kept_mode: int | None, *, is_temporary: bool
+) -> NewFile:
+    mode, umask = 0o666 if kept_mode is None else kept_mode, 0
+    if isinstance(filesystem, HdfsFileSystem | WebHdfsFileSystem):
+        umask = filesystem.umask
+        overwrites = is_temporary or options.overwrite
+    else:
+        overwrites = not is_temporary and options.overwrite
+    flags = FLAGS["CREATE"] | (FLAGS["OVERWRITE"] if overwrites else 0)
+    new = NewFile(flags, mode & ~umask, mode, keeps_access=kept_mode is None)
+    if not options.lazy_persist:
+        return new
+    # Here, Hadoop's shell applies the umask even where a default ACL would replace it.
+    return replace(new, flags=flags | FLAGS["LAZY_PERSIST"], unmasked_mode=new.mode, replication=1)
+
+
+def first_mode_of(source: Item, kept: Collection[Attribute]) -> int | None:
+    """Returns the mode of an unfinished copy, or None if the source does not decide the mode."""
+    if Attribute.PERMISSION not in kept and Attribute.ACL not in kept:
+        return None
+    mode = _access(source).plain_mode()
+    return first_mode(mode, is_directory=source.is_directory)
+
+
+def hide_directory(source: Item, target: Item, mode: int) -> None:
+    """Takes from an existing directory the readers that the source's mode will take from it. `mode`
+    is the result of `first_mode_of`."""
+    old, new = source.need(), target.need()
+    if old.group == new.group and not (old.has_acl or new.has_acl):
+        mode |= _access(source).plain_mode()
+    if surplus := new.mode & ~mode & 0o055:
+        target.filesystem.set_mode(target.path, new.mode & ~surplus)
 
 
 def keep_attributes(source: Item, target: Item, kept: Collection[Attribute]) -> None:
     """Gives the target the attributes of its source, other than the raw xattrs."""
-    if letters := "".join(one.value for one in kept):
-        _attributes(source, target, letters.replace("o", "ug")).impose()
+    if not (letters := "".join(one.value for one in kept)):
+        return
+    if Attribute.PERMISSION in kept and Attribute.ACL not in kept:
+        source = replace(source, status=replace(source.need(), mode=_access(source).plain_mode()))
+    _attributes(source, target, letters.replace("o", "ug")).impose()
+
+
+def _access(item: Item) -> Access:
+    status = item.need()
+    # The status of a local file does not show its ACL.
+    if status.has_acl or isinstance(item.filesystem, LocalFileSystem):
+        filesystem, path = item.stored("open")
+        if (entry := files_of(filesystem).entry(path)) is not None:
+            return entry.access
+    return Access(status.owner, status.group, status.mode)
 
 
 def prepare_directory(source: Item, target: Item) -> None:

@@ -42,7 +42,7 @@ class Touch(Command):
             raise not_found(item.text, item.uri)
         if not self.creates:
             return
-        item.filesystem.write(item.path, iter(()), True)
+        item.filesystem.write(item.path, iter(()), False)
         if self.given_ms is not None:
             self._set_times(item)
 

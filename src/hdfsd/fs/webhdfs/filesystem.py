@@ -8,11 +8,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from hdfsd.base.errors import AccessControl, FileNotFound, IOFault, Unsupported
+from hdfsd.base.errors import AccessControl, FileNotFound, HdfsdError, IOFault, Unsupported
 from hdfsd.client.acl_texts import AclEntry, acl_entry_text, parse_acl_spec
 from hdfsd.client.file_checksum import FileChecksum
 from hdfsd.client.file_reader import WHOLE, Span
 from hdfsd.client.new_file import FLAGS, NewFile
+from hdfsd.client.replacement import hidden_sibling
 from hdfsd.client.xattr_texts import encode_xattr_value, xattr_name
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.fs.acl_spec import whole_acl
@@ -40,7 +41,7 @@ class WebHdfsFileSystem:
     def __init__(
         self, uri: str, client: WebHdfsClient, settings: ClientSettings, user: str
     ) -> None:
-        self.uri = uri
+        self.uri, self.user, self.umask = uri, user, settings.umask
         self.home = f"/user/{user}"
         self.attributes = WebHdfsAttributes(client)
         self.snapshots = WebHdfsSnapshots(client)
@@ -73,14 +74,9 @@ class WebHdfsFileSystem:
     def checksum(self, path: str) -> FileChecksum | None:
         return self._client.ask("GET", "GETFILECHECKSUM", path, replies.checksum)
 
-    def write(
-        self, path: str, chunks: Iterator[bytes], overwrite: bool, *, lazy_persist: bool = False
-    ) -> None:
-        """Creates a file. As in Hadoop, `lazy_persist` means one replica, and applies the umask
-        despite a default ACL."""
-        masked, flags = 0o666 & ~self._settings.umask, FLAGS["OVERWRITE"] if overwrite else 0
-        lazy, plain = NewFile(flags, masked, masked, replication=1), NewFile(flags, masked, 0o666)
-        self.upload(path, chunks, lazy if lazy_persist else plain)
+    def write(self, path: str, chunks: Iterator[bytes], overwrite: bool) -> None:
+        flags = FLAGS["OVERWRITE"] if overwrite else 0
+        self.upload(path, chunks, NewFile(flags, 0o666 & ~self.umask, 0o666))
 
     def upload(self, path: str, chunks: Iterator[bytes], new: NewFile) -> None:
         """Creates a file with the mode, the replication and the block size of `new`."""
@@ -115,10 +111,26 @@ class WebHdfsFileSystem:
         given = {"destination": target, "renameoptions": option}
         if self._client.ask("PUT", "RENAME", source, _is_renamed, given):
             return
-        # HttpFS ignores the options, so the old file must be deleted first.
-        may_replace = overwrite and status_or_none(self, source) is not None
-        if not (may_replace and self.delete(target, False) and self.rename(source, target)):
+        if not (overwrite and self._replace_in_steps(source, target)):
             raise IOFault(f"rename from {source} to {target} failed.")
+
+    def _replace_in_steps(self, source: str, target: str) -> bool:
+        """Replaces a file through Hadoop's HttpFS, which ignores the options of a rename. The old
+        file is renamed first, and returns unless the new one takes its name."""
+        old, aside = status_or_none(self, target), f"{hidden_sibling(target)}.old"
+        if old is None or old.is_directory or status_or_none(self, source) is None:
+            return False
+        try:
+            is_replaced = self.rename(target, aside) and self.rename(source, target)
+        except BaseException:
+            with suppress(HdfsdError):
+                self.rename(aside, target)
+            raise
+        if is_replaced:
+            self.delete(aside, False)
+        else:
+            self.rename(aside, target)
+        return is_replaced
 
     def delete(self, path: str, recursive: bool) -> bool:
         return self._client.ask("DELETE", "DELETE", path, replies.boolean, {"recursive": recursive})

@@ -1,7 +1,7 @@
 """Driver. Transfers file contents for HttpFS; each request has its own session with the cluster.
 
-The data passes through in pieces, however large the file is. A body that ends too early leaves no
-file that looks whole (client.async_writer).
+The data passes through in pieces, however large the file is. A body that ends too early creates
+and replaces no file (client.replacement).
 """
 
 from __future__ import annotations
@@ -142,4 +142,5 @@ def _new_file(wanted: HttpFsRequest) -> NewFile:
         True,
         values["replication"],
         values["blocksize"],
+        keeps_access="permission" not in wanted.given and unmasked is None,
     )

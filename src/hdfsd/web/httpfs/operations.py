@@ -121,7 +121,7 @@ _NAMES = frozenset(name for _, name in OPERATIONS)
 _TOKENS = frozenset(("RENEWDELEGATIONTOKEN", "CANCELDELEGATIONTOKEN"))
 _AT_ROOT = frozenset(("GETHOMEDIRECTORY", "INSTRUMENTATION"))
 _DEFAULTS: Mapping[str, Mapping[str, Any]] = {
-    "CREATE": {"permission": 0o755, "overwrite": True},
+    "CREATE": {"permission": 0o755},
     "SETPERMISSION": {"permission": 0o755},
     "GETXATTRS": {"encoding": "TEXT"},
     "CHECKACCESS": {"fsaction": "---"},

@@ -20,7 +20,7 @@ export async function uploadAll(files, target, overwrite) {
       setTimeout(() => place.remove(), 5000);
     } catch (error) {
       place.classList.add("failed");
-      text.textContent = `not uploaded: ${cancel.signal.aborted ? "cancelled" : error.message}`;
+      text.textContent = `not uploaded: ${error.name === "AbortError" ? "cancelled" : error.message}`;
     }
   }
 }

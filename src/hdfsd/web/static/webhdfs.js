@@ -84,7 +84,11 @@ export async function upload(path, file, overwrite, progress, cancel) {
     };
     request.onerror = () => failed(new Error(`the DataNode at ${new URL(where).host} can't be reached or closed the connection`));
     request.onabort = () => failed(new Error("cancelled"));
-    cancel.addEventListener("abort", () => request.abort());
+    // Once the DataNode has all bytes, it stores the file, so only its answer tells the outcome.
+    const abort = () => request.abort();
+    request.upload.onload = () => cancel.removeEventListener("abort", abort);
+    cancel.throwIfAborted();
+    cancel.addEventListener("abort", abort);
     request.send(file.slice()); // The slice has no content type, because DataNodes do not allow that header.
   });
 }

@@ -82,6 +82,7 @@ def new_file(values: Values) -> NewFile:
         values["createparent"],
         values["replication"],
         values["blocksize"],
+        keeps_access=values["permission"] is None and unmasked is None,
     )
 
 

@@ -6,18 +6,18 @@ import difflib
 import json
 import re
 from collections.abc import Iterator
+from copy import deepcopy
 from dataclasses import dataclass
 from typing import Any
 
 from tests.support.real.processes import Process
+from tests.system.fsspec.releases.intended import INTENDED, Step
 from tests.system.fsspec.releases.programs import Program
 from tests.system.fsspec.releases.workspace import Workspace
 
-INTENDED: dict[str, tuple[str, str]] = {}
-"""The intended differences from the last sound release. Each key is a reason. Its value is a
-pattern and a replacement, which apply to the JSON of both releases."""
-RANDOM_NAMES = re.compile(r"DFSClient_[\w-]+|[0-9a-f]{32}(?=\._COPYING_)|(?<=inode )\d+")
+RANDOM_NAMES = re.compile(r"DFSClient_[\w-]+|[0-9a-f]{16,32}(?=\._COPYING_)|(?<=inode )\d+")
 """The names that differ between any two runs."""
+LAST_STEP = "disconnect()"
 Observation = dict[str, Any]
 """The `result` of a step, its `events`, and the `files` after it."""
 
@@ -38,27 +38,29 @@ def evaluate(worker: Process, step: str) -> Observation:
     return json.loads(worker.read(int(worker.read_line())))
 
 
-def observe(program: Program, space: Workspace, worker: Process) -> list[tuple[str, Observation]]:
+def observe(program: Program, space: Workspace, worker: Process) -> list[Observation]:
+    """Returns the files at the start, and then the observation of each step."""
     space.prepare(program)
-    found = []
-    for step in (*program.steps, "disconnect()"):
+    found = [{"files": space.files()}]
+    for step in (*program.steps, LAST_STEP):
         text = RANDOM_NAMES.sub("*", json.dumps(evaluate(worker, step) | {"files": space.files()}))
         # A mistake in a program would otherwise pass, because both releases fail alike.
         assert not re.search("raises (NameError|SyntaxError)", text), f"{step}: {text}"
-        for pattern, replacement in INTENDED.values():
-            text = re.sub(pattern, replacement, text)
-        found.append((step, json.loads(text)))
-    assert found[0][1]["result"] is None, f"the program has no file system: {found[0]}"
+        found.append(json.loads(text))
+    assert found[1]["result"] is None, f"the program has no file system: {found[1]}"
     return found
 
 
 def differences(
-    program: Program, space: Workspace, old: Process, new: Process
+    program: Program, space: Workspace, old: Process, new: Process, *, is_today: bool
 ) -> Iterator[Difference]:
     """Yields the steps that differ although they began with the same files."""
-    runs = [observe(program, space, worker) for worker in (old, new)]
-    for (step, before), (_, after) in zip(*runs, strict=True):
-        if before != after:
-            yield Difference(step, before, after)
-        if before["files"] != after["files"]:
+    olds, news = (observe(program, space, worker) for worker in (old, new))
+    for at, text in enumerate((*program.steps, LAST_STEP)):
+        step = Step(text, news[at]["files"], deepcopy(olds[at + 1]), deepcopy(news[at + 1]))
+        for allow in INTENDED if is_today else ():
+            allow(step)
+        if step.old != step.new:
+            yield Difference(text, step.old, step.new)
+        if olds[at + 1]["files"] != news[at + 1]["files"]:
             return

@@ -85,7 +85,7 @@ def compare(
     def run(seed: int, release: str) -> list[Difference]:
         workers = worker_of(SOUND_RELEASE), worker_of(release)
         try:
-            return list(differences(draw(seed), space, *workers))
+            return list(differences(draw(seed), space, *workers, is_today=release == TODAY))
         except BaseException as error:
             # A worker may be in the middle of a step, so the next seed gets new workers.
             worker_of.cache_clear()

@@ -92,7 +92,11 @@ def test_acls_and_extended_attributes_are_kept(monkeypatch: pytest.MonkeyPatch) 
         filesystems = FileSystems(Configuration.parse([], {"fs.defaultFS": "hdfs://nn:8020"}))
         items = item_at(filesystems, "/d/source"), item_at(filesystems, "/d/f")
         keep_attributes(*items, PLAIN_ATTRIBUTES)
-        assert [method for method, _ in calls.asked] == ["setTimes", "setOwner", "setPermission"]
+        assert [method for method, _ in calls.asked] == [
+            "getAclStatus",
+            *("setTimes", "setOwner", "setPermission"),
+        ]
+        assert calls.asked[-1][1].permission.perm == 0o600, "the mask is not the group's right"
         calls.asked.clear()
         keep_attributes(*items, {Attribute.ACL, Attribute.XATTRS})
     asked = dict(calls.asked)

@@ -265,7 +265,7 @@ def test_an_upload_has_two_steps() -> None:
         assert "content-type set to 'application/octet-stream'" in str(told(refused))
         done = await gateway.ask(line, b"one ", b"two", **_named(OCTETS))
         assert (done.status, done.headers["Location"], told(done)) == (201, url, {"Location": url})
-        assert gateway.cluster.created == [("ann", "/a b", NewFile(3, 0o640, 0o640))]
+        assert gateway.cluster.created == [("ann", "/a b", NewFile(1, 0o640, 0o640))]
         more = await gateway.ask(
             "POST /a%20b?op=APPEND&data=true&user.name=ann", b"!", **_named(OCTETS)
         )

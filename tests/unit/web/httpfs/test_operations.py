@@ -30,8 +30,8 @@ def test_every_operation_is_carried_out_by_something() -> None:
     ("line", "name", "value"),
     [
         ("PUT /f?op=CREATE", "permission", 0o755),
-        ("PUT /f?op=CREATE", "overwrite", True),
-        ("PUT /f?op=CREATE&overwrite=false", "overwrite", False),
+        ("PUT /f?op=CREATE", "overwrite", False),
+        ("PUT /f?op=CREATE&overwrite=true", "overwrite", True),
         ("PUT /f?op=CREATE&permission=600", "permission", 0o600),
         ("PUT /f?op=CREATE&replication=-1&blocksize=-1", "replication", None),
         ("PUT /f?op=SETPERMISSION", "permission", 0o755),

@@ -110,6 +110,9 @@ class NameNode:
         self.complete = True
         return client_namenode.CompleteResponseProto(result=True)
 
+    def on_getFileInfo(self, request: Any) -> Any:
+        return client_namenode.GetFileInfoResponseProto(fs=self._status() if self.exists else None)
+
     def on_delete(self, request: Any) -> Any:
         self.exists = False
         return client_namenode.DeleteResponseProto(result=True)
@@ -271,7 +274,7 @@ def test_a_body_that_ends_too_early_leaves_no_file(play: Any, kind: str) -> None
     play(story)
 
 
-def test_an_append_that_ends_too_early_changes_nothing_or_stays_open(play: Any) -> None:
+def test_an_append_that_ends_too_early_closes_the_file(play: Any) -> None:
     async def story(world: World) -> None:
         await world.ask("PUT", "/f?op=CREATE", b"before")
         world.namenode.forget_calls()
@@ -280,10 +283,11 @@ def test_an_append_that_ends_too_early_changes_nothing_or_stays_open(play: Any) 
         await world.namenode.called["complete"].wait()
         assert "addBlock" not in world.namenode.requests
 
+        world.namenode.forget_calls()
         await world.cut(head.replace("9000", "9000000"), b"x" * 3_000_000)
-        await world.namenode.called["addBlock"].wait()
-        assert world.namenode.exists
-        assert not world.namenode.complete
+        await world.namenode.called["complete"].wait()
+        _, _, content = await world.ask("GET", "/f?op=OPEN")
+        assert content == b"before" + b"x" * 3_000_000
         assert "delete" not in world.namenode.requests
 
     play(story)
