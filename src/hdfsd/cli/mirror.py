@@ -33,8 +33,6 @@ from hdfsd.mirror.service import Service
 from hdfsd.mirror.state import NeedsOperator, State
 from hdfsd.mirror.target import RULES, now_ms
 
-log = logging.getLogger(__name__)
-
 NEEDS_OPERATOR = 3
 EPILOG = """See also `hdfsd mirror status --help` and `hdfsd mirror promote --help`. Exit codes: 0
 done, 1 failed or locked by another mirror, 2 wrong use, 3 stopped until an operator acts."""
@@ -124,7 +122,6 @@ def main(arguments: Sequence[str]) -> int:
             if command == "promote":
                 state = pairing.promote(target, _say)
                 _say(f"{target} is promoted, with the state of {state.last}.")
-                _warn_of_open_files(target, state)
             else:
                 run_from_copy()
                 _run(_directory(clients, options.source), target, options)
@@ -161,7 +158,6 @@ def _run(source: Place, place: Place, options: argparse.Namespace) -> None:
             service.serve_metrics(options.metrics)
         if options.once:
             service.catch_up()
-            _warn_of_open_files(place, target.state)
         else:
             service.run(options.interval)
 
@@ -173,19 +169,6 @@ def _open_files(target: Place, state: State) -> list[str] | None:
         paths = Records(target).open_files(state.last)
         return [f"{state.source.rstrip('/')}/{path}" for path in sorted(paths)]
     return None
-
-
-def _warn_of_open_files(target: Place, state: State) -> None:
-    files = _open_files(target, state)
-    if files is None:
-        log.warning("the list of the source's open files can't be read")
-    for file in files or ():
-        log.warning("%s was open, so its copy may lack flushed bytes", one_line(file))
-    if files and not state.is_promoted:
-        log.warning(
-            "before a planned promotion, stop the writers, close each of these files with `hdfsd"
-            " debug recoverLease -path FILE -retries 10`, and run the mirror again"
-        )
 
 
 def _show_status(target: Place, *, as_json: bool) -> int:

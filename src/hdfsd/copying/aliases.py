@@ -36,7 +36,7 @@ class Aliases:
     OSError."""
 
     def __init__(self, target: Place, job: str, *, dry_run: bool = False) -> None:
-        self._target, self._is_dry = _real(target), dry_run
+        self._target, self._is_dry = real_place(target), dry_run
         above = (self._target.at(path) for path, _ in splits(self._target.path))
         self._directory = next(filter(_is_directory, above), self._target)
         """The target, or the nearest existing directory above it."""
@@ -47,7 +47,7 @@ class Aliases:
 
     def overlap(self, source: Place, status: FileStatus | None = None) -> Overlap:
         """Returns how a source overlaps the target. `status` is that of the source, if known."""
-        real, target = _real(source), self._target
+        real, target = real_place(source), self._target
         if real == target:
             return IDENTICAL
         if _is_in_snapshot(real):
@@ -132,7 +132,7 @@ def is_linked(file: Place) -> bool:
     return file.root == LOCAL and (os.path.islink(file.path) or os.stat(file.path).st_nlink > 1)
 
 
-def _real(place: Place) -> Place:
+def real_place(place: Place) -> Place:
     """Returns the ordinary path of a place, so that its parents are the directories above it."""
     if (place := stored(place)).root == LOCAL:
         return place.at(os.path.realpath(place.path))

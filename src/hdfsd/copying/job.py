@@ -29,6 +29,12 @@ from hdfsd.copying.rules import Kept, Rules
 from hdfsd.copying.sources import Sources
 from hdfsd.copying.tally import Tally
 from hdfsd.copying.tree_copy import TreeCopy
+from hdfsd.copying.unreported import (
+    differing_files,
+    have_other_lengths,
+    have_other_times,
+    open_files_below,
+)
 from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.fs.mount_table import is_within
 
@@ -190,7 +196,7 @@ class Job:
         # The marker's name tells a second run which step was interrupted.
         detaching, filling = (target / f"{self._marker}.{step}" for step in ("detach", "fill"))
         is_filling = filling.status() is not None
-        if is_filling or detaching.status() is not None:
+        if is_continued := is_filling or detaching.status() is not None:
             is_usable = bool(start and end)  # A diff with the present state can't be continued.
         else:
             is_usable = not changes_between(target, start, "")
@@ -201,6 +207,16 @@ class Job:
                 + (" with filters that match these URIs" if rules.filters else ""),
                 FAILED,
             )
+        for path in open_files_below(target) if is_reverse and not is_continued else ():
+            # Nothing tells whether its flushed bytes were written before or after the snapshot.
+            if not rules.excludes(str(source / path)):
+                raise Refused(
+                    f"{target / path} is open. Stop its writer, and close it with"
+                    " `hdfsd debug recoverLease`",
+                    FAILED,
+                )
+        unreported = self._unreported(changes, directory, start, end)
+        changes = replace(changes, modified=changes.modified | unreported)
         with TreeCopy(target.clients, rules, self._tally, self._name) as copy:
             replay = Replay(copy, changes, source, target)
             if self._rules.dry_run:
@@ -235,6 +251,18 @@ class Job:
         filtered = change_filter(rules, source.in_snapshot(end), copied)
         # If a directory can't be renamed as a whole, many of its files still can.
         return filtered.plan(with_hidden_moves(filtered.without_crossings(changes), before, after))
+
+    def _unreported(self, changes: Changes, source: Place, start: str, end: str) -> set[str]:
+        """Returns the files that must be compared although the report does not name them."""
+        target = self._target.resolved()
+        reported = target if self._request.is_reverse else source
+        before, after = reported.in_snapshot(start), reported.in_snapshot(end)
+        copies, wanted = target.in_snapshot(start), source.in_snapshot(end)
+        return {
+            *differing_files(changes, before, after, have_other_times),
+            *differing_files(changes, copies, wanted, have_other_lengths),
+            *(() if end else open_files_below(source)),
+        }
 
 
 def _touch(marker: Place) -> None:

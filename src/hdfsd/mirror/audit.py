@@ -21,20 +21,23 @@ from hdfsd.copying.places import Place, status_at
 from hdfsd.copying.replay import parked_name
 from hdfsd.copying.tree_copy import temporary_prefix
 from hdfsd.fs.filesystem_types import FileStatus
-from hdfsd.mirror.comparison import have_same_status, unplanned_removals
+from hdfsd.mirror.comparison import have_same_rights, have_same_status, unplanned_removals
+from hdfsd.mirror.growing import GrowingFiles, Version, have_same_beginning
 
 
 @dataclass(frozen=True)
 class Audit:
     job: str
     plan: Changes
-    source: Place
-    """The snapshot that the plan leads to."""
+    growing: GrowingFiles
+    """The open files of the snapshot that the plan leads to."""
     found: Changes
     target: Place
     """The snapshot of the target that `found` leads to."""
-    growing: Container[str] = ()
-    """The source's open files. With Hadoop's default settings, they grow even in a snapshot."""
+
+    @property
+    def source(self) -> Place:
+        return self.growing.snapshot
 
     def differences(self) -> Iterator[str]:
         """Yields the paths at which a finished round has not made the target equal the source."""
@@ -70,7 +73,8 @@ class Audit:
         return path not in self.found.modified or _extras(source, status) == _extras(target, status)
 
     def _has_same_status(self, path: str, one: FileStatus | None, other: FileStatus | None) -> bool:
-        return have_same_status(one, other, may_grow=path in self.growing)
+        may_grow = one is not None and self.growing.has(self.source / path, one)
+        return have_same_status(one, other, may_grow=may_grow)
 
     def _is_beginning(self, path: str, status: FileStatus) -> bool:
         """Returns whether an entry holds nothing that its source lacks."""
@@ -80,16 +84,16 @@ class Audit:
             return False
         if status.is_directory or self._has_same_status(path, wanted, status):
             return True
-        return _begins_with(source, target, status)
+        return _is_part_of(self.growing, source, target, status)
 
 
 class ReplacementGuard:
     """Checks a file of the target just before a round replaces it. An audit would come too late
     for a change that someone has made during the round."""
 
-    def __init__(self, plan: Changes, source: Place, target: Place, last: str) -> None:
-        """`source` is the snapshot that the plan leads to, and `last` names the previous one."""
-        self._source, self._target, self._last = source, target, last
+    def __init__(self, plan: Changes, growing: GrowingFiles, target: Place, last: str) -> None:
+        """`growing` belongs to the snapshot that the plan leads to. `last` names the one before."""
+        self._growing, self._target, self._last = growing, target, last
         self._earlier = plan.reversed().later
 
     def may_replace(self, file: Place) -> bool:
@@ -102,7 +106,15 @@ class ReplacementGuard:
         if self._last and (old := status_at(earlier)):
             if _version(old) == _version(now) or _begins_with(earlier, file, now):
                 return True
-        return _begins_with(self._source / path, file, now)
+        return _is_part_of(self._growing, self._growing.snapshot / path, file, now)
+
+
+def _is_part_of(growing: GrowingFiles, source: Place, file: Place, status: FileStatus) -> bool:
+    """Returns whether a file has only bytes that a round may have copied from this source."""
+    if _begins_with(source, file, status):
+        return True
+    wanted = None if status.is_directory else status_at(source)
+    return wanted is not None and growing.may_have_made(source, wanted, Version(file, status))
 
 
 def _version(status: FileStatus) -> tuple[int, ...]:
@@ -112,7 +124,7 @@ def _version(status: FileStatus) -> tuple[int, ...]:
 def _begins_with(whole: Place, file: Place, status: FileStatus) -> bool:
     if (found := status_at(whole)) is None or found.is_directory or status.is_directory:
         return False
-    return whole.handle.crc(status.length) == file.handle.crc(status.length)
+    return status.length <= found.length and have_same_beginning(whole, file, status.length)
 
 
 def touched_entries(
@@ -125,6 +137,11 @@ def touched_entries(
             yield from top.walk(path, changes.touched.__contains__)
         elif path not in known and (status := status_at(top / path)):
             yield path, status
+
+
+def have_same_attributes(one: Place, status: FileStatus, other: Place, its: FileStatus) -> bool:
+    is_alike = have_same_rights(status, its) and status.replication == its.replication
+    return is_alike and _extras(one, status) == _extras(other, its)
 
 
 def _extras(place: Place, status: FileStatus) -> tuple[object, ...]:

@@ -43,11 +43,15 @@ def unplanned_removals(
 
 
 def have_same_status(one: FileStatus | None, other: FileStatus | None, *, may_grow: bool) -> bool:
-    if one is None or other is None or _rights(one) != _rights(other):
+    """The copy of a file that `may_grow` has any length. A foreign write still changes its time."""
+    if one is None or other is None or not have_same_rights(one, other):
         return False
-    if one.is_directory or may_grow:
-        return True
-    return (one.length, one.modified_ms) == (other.length, other.modified_ms)
+    has_same_length = may_grow or one.length == other.length
+    return one.is_directory or (has_same_length and one.modified_ms == other.modified_ms)
+
+
+def have_same_rights(one: FileStatus, other: FileStatus) -> bool:
+    return _rights(one) == _rights(other)
 
 
 def _rights(status: FileStatus) -> tuple[object, ...]:

@@ -13,29 +13,28 @@ from hdfsd.copying.places import Place
 
 def open_files_in(directory: Place) -> frozenset[str]:
     try:
-        return _reported(directory)
+        return frozenset(_reported(directory))
     except NoSuchMethod:
-        return frozenset(_listed(directory))
+        return frozenset(dict(_listed(directory)))
 
 
-def take_snapshot(directory: Place, name: str) -> frozenset[str]:
-    """Creates a snapshot, and returns the files that may still grow in it."""
+def take_snapshot(directory: Place, name: str) -> dict[str, int]:
+    """Creates a snapshot. Returns the files that may be open in it, each with its inode's id."""
     try:
         # This list has the files that are closed or renamed just after the snapshot.
         before = _reported(directory)
     except NoSuchMethod:
         before = None
     directory.hdfs.snapshots.create(directory.path, name)
-    return frozenset(_listed(directory, name)) if before is None else before | _reported(directory)
+    return dict(_listed(directory, name)) if before is None else before | _reported(directory)
 
 
-def _reported(directory: Place) -> frozenset[str]:
-    prefix = directory.path.rstrip("/") + "/"
-    found = (file.path for file in directory.hdfs.open_files(directory.path))
-    return frozenset(path.removeprefix(prefix) for path in found if path.startswith(prefix))
+def _reported(directory: Place) -> dict[str, int]:
+    prefix, files = directory.path.rstrip("/") + "/", directory.hdfs.open_files(directory.path)
+    return {one.path.removeprefix(prefix): one.id for one in files if one.path.startswith(prefix)}
 
 
-def _listed(top: Place, snapshot: str = "") -> Iterator[str]:
+def _listed(top: Place, snapshot: str = "") -> Iterator[tuple[str, int]]:
     """Finds the open files by listing the whole tree, for a NameNode without listOpenFiles.
 
     The walk follows the snapshot, where no rename can hide a file from it. A snapshot shows every
@@ -50,7 +49,7 @@ def _listed(top: Place, snapshot: str = "") -> Iterator[str]:
                 if entry.is_directory:
                     waiting.append(path)
                 elif entry.file_id not in closed and _is_open(top, entry.file_id):
-                    yield path
+                    yield path, entry.file_id
 
 
 def _ids_of_closed(directory: Place) -> set[int]:

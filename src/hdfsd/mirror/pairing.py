@@ -15,10 +15,10 @@ from hdfsd.fs.zones import zone_of
 from hdfsd.mirror.direction import Side, continued_state, reversed_state
 from hdfsd.mirror.lock import Lock
 from hdfsd.mirror.nesting import allow_snapshots
-from hdfsd.mirror.open_files import open_files_in
 from hdfsd.mirror.records import Records
 from hdfsd.mirror.state import NeedsOperator, State
-from hdfsd.mirror.target import CANDIDATE, Target, now_ms
+from hdfsd.mirror.target import Target, now_ms
+from hdfsd.mirror.way_back import turn_around
 from hdfsd.wire.messages import client_namenode
 
 ZONE_TRASH = ".Trash"
@@ -37,8 +37,9 @@ def paired(
     with lock.held():
         state, is_new = _choose_state(source, place)
         target = Target(place, lock, state, rules)
+        lost: frozenset[str] = frozenset()
         if is_new and state.last:
-            _list_losses(source, target, say, discards=discards)
+            lost = turn_around(source, target, say, discards=discards)
         elif is_new:
             place.handle.make_directory(0o700)
             place.hdfs.delete((place / ZONE_TRASH).path, recursive=False)
@@ -46,7 +47,7 @@ def paired(
             allow_snapshots(place, "choose a target outside of")
         target.save()
         if discards and (state.last or not is_new):
-            _restore(target, say)
+            _restore(target, say, lost)
         yield target
 
 
@@ -78,8 +79,8 @@ def _lock_of(place: Place) -> Lock:
     return Lock(Records(place).directory / "lock")
 
 
-def _restore(target: Target, say: Say) -> None:
-    if kept := target.restore():
+def _restore(target: Target, say: Say, grown: frozenset[str] = frozenset()) -> None:
+    if kept := target.restore(grown):
         say(f"The changes that were undone are kept in {target.place.in_snapshot(kept)}.")
 
 
@@ -144,23 +145,3 @@ def _is_raw(source: Place, place: Place) -> bool:
             f" {place} a zone first"
         )
     return True
-
-
-def _list_losses(source: Place, target: Target, say: Say, *, discards: bool) -> None:
-    """Lists what a former source has beyond the snapshot that its mirror was promoted with."""
-    lost, writing = target.changes(), open_files_in(target.place)
-    target.delete_snapshots(target.place, [CANDIDATE])
-    # These files may have grown within a snapshot of Hadoop. The first round compares them.
-    growing = Records(source).open_files(target.state.last)
-    target.records.save_open_files(target.state.last, growing)
-    writing |= growing
-    if not lost and not writing:
-        return
-    say(f"{target.place} would lose these changes, which came after {target.state.last}:")
-    for line in (*lost.lines(), *(f"open {path}" for path in sorted(writing))):
-        say(f"  {line}")
-    if not discards:
-        raise NeedsOperator(
-            "nothing was changed. --discard-changes saves these changes in a snapshot, undoes them"
-            " and starts the mirror"
-        )

@@ -50,7 +50,7 @@ class Service:
         """Brings the target to the source's present state. Raises HdfsdError."""
         if self._target.state.pending:
             self._run_round()
-        self._run_round()
+        self._run_round(compares_all=True)
 
     def run(self, interval_s: float) -> NoReturn:
         """Starts a round at each interval. Raises NeedsOperator or NotLocked."""
@@ -64,9 +64,9 @@ class Service:
                 log.warning("the round will be continued after: %s", one_line(reason_of(error)))
             time.sleep(max(0, next_s - time.monotonic()))
 
-    def _run_round(self) -> None:
+    def _run_round(self, *, compares_all: bool = False) -> None:
         try:
-            tally = self._rounds.run_one()
+            tally = self._rounds.run_one(compares_all=compares_all)
         except HdfsdError as error:
             self._failed.inc()
             with suppress(HdfsdError):

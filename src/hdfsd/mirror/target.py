@@ -1,13 +1,14 @@
 """Adapter. The side of a mirror that survives: its target, with the state and the snapshots there.
 
 A snapshot gets its final name only after an audit. So every snapshot with such a name equals the
-source's snapshot of that name, wherever a process was killed.
+source's snapshot of that name, wherever a process was killed. Only the files that were open there
+have further bytes, which `growing` has added.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Container, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from itertools import islice
@@ -17,12 +18,15 @@ from hdfsd.base.control_characters import one_line
 from hdfsd.base.errors import IOFault
 from hdfsd.base.paths import RESERVED_RAW
 from hdfsd.copying.changes import EVERYTHING, Changes
+from hdfsd.copying.file_copy import FileCopier
 from hdfsd.copying.places import Place, snapshots_of
 from hdfsd.copying.replay import Replay, changes_between, with_hidden_moves
 from hdfsd.copying.rules import Kept, Rules
 from hdfsd.copying.tally import Stopped, Tally
 from hdfsd.copying.tree_copy import TreeCopy
+from hdfsd.copying.unreported import differing_files, have_other_times
 from hdfsd.mirror.audit import Audit
+from hdfsd.mirror.growing import GrowingCopier, GrowingFiles
 from hdfsd.mirror.lock import Lock
 from hdfsd.mirror.open_files import open_files_in
 from hdfsd.mirror.records import Records
@@ -66,6 +70,13 @@ class _LockedTally(Tally):
         self.check()
 
 
+class _RoundCopy(TreeCopy):
+    growing: GrowingFiles
+
+    def _copier(self) -> FileCopier:
+        return GrowingCopier(self.rules, self.tally, self._prefix, self.growing)
+
+
 class Target:
     """A target whose lock the caller holds. Methods raise HdfsdError."""
 
@@ -88,12 +99,15 @@ class Target:
         return place.at(RESERVED_RAW + place.path.rstrip("/")) if self.state.is_raw else place
 
     @contextmanager
-    def copying(self, job: str, may_replace: Guard | None = None) -> Iterator[TreeCopy]:
+    def copying(
+        self, job: str, growing: GrowingFiles, may_replace: Guard | None = None
+    ) -> Iterator[TreeCopy]:
         """Provides a copy that stops when the lock is lost. Raises IOFault if a file has failed,
         and NeedsOperator if `may_replace` has refused one."""
         tally = _LockedTally(self._lock, may_replace)
         try:
-            with TreeCopy(self.place.clients, self._rules, tally, job) as copy:
+            with _RoundCopy(self.place.clients, self._rules, tally, job) as copy:
+                copy.growing = growing
                 yield copy
         finally:
             self.refuse(tally.foreign)
@@ -105,20 +119,39 @@ class Target:
             self._lock.check()
             directory.hdfs.snapshots.delete(directory.path, name)
 
-    def changes(self, since: str = "") -> Changes:
-        """Takes a new candidate, and returns how it differs from the snapshot `since`, which by
-        default is the last complete one."""
+    def changes(self) -> Changes:
+        """Takes a new candidate, and returns how it differs from the last complete snapshot."""
+        self._take_candidate()
+        return self._changes_since(self.state.last)
+
+    def all_changes(self) -> Changes:
+        """Works like `changes`, and lists both snapshots to add the files with other times."""
+        found = self.changes()
+        if not self.state.last:
+            return found
+        before, after = (self.place.in_snapshot(name) for name in (self.state.last, CANDIDATE))
+        unreported = differing_files(found, before, after, have_other_times)
+        return replace(found, modified=found.modified | unreported)
+
+    def _take_candidate(self) -> None:
         self.delete_snapshots(self.place, {CANDIDATE}.intersection(snapshots_of(self.place)))
         self._lock.check()
         self.place.hdfs.snapshots.create(self.place.path, CANDIDATE)
-        since = since or self.state.last
-        return changes_between(self.place, since, CANDIDATE) if since else EVERYTHING
 
-    def audit(
-        self, plan: Changes, source: Place, *, growing: Container[str] = (), since: str = ""
-    ) -> Audit:
+    def _changes_since(self, name: str) -> Changes:
+        return changes_between(self.place, name, CANDIDATE) if name else EVERYTHING
+
+    def _audit(self, plan: Changes, growing: GrowingFiles, since: str) -> Audit:
         candidate = self.stored(self.place).in_snapshot(CANDIDATE)
-        return Audit(self.state.job, plan, source, self.changes(since), candidate, growing)
+        return Audit(self.state.job, plan, growing, self._changes_since(since), candidate)
+
+    def refuse_foreign_changes(self, plan: Changes, growing: GrowingFiles) -> None:
+        """Raises NeedsOperator unless an interrupted round has made all changes of the target."""
+        self._take_candidate()
+        self.refuse(self._audit(plan, growing, self.state.last).foreign())
+
+    def refuse_writers(self) -> None:
+        self.refuse(f"open {path}" for path in open_files_in(self.place))
 
     def refuse(self, changes: Iterable[str]) -> None:
         """Raises NeedsOperator if there are any changes."""
@@ -129,9 +162,12 @@ class Target:
                 " snapshot, and undoes them"
             )
 
-    def finish(self, name: str, audit: Audit) -> None:
-        """Ends a round. Unless the audit finds differences, its candidate gets this name."""
-        self.refuse(audit.differences())
+    def finish(self, name: str, plan: Changes, growing: GrowingFiles, since: str) -> None:
+        """Ends a round that began at the snapshot `since`. Unless the audit finds differences, a
+        new candidate gets this name."""
+        self._take_candidate()
+        self.refuse_writers()  # Their files would grow in the candidate after its audit.
+        self.refuse(self._audit(plan, growing, since).differences())
         self.save(pending=name, step=Step.COMMIT)
         self.commit()
 
@@ -148,13 +184,13 @@ class Target:
         current_ms = max(self.state.current_ms, time_of(name))
         self.save(last=name, pending="", step=Step.IDLE, current_ms=current_ms, problem="")
 
-    def restore(self) -> str | None:
-        """Returns the target to its last complete snapshot. If that changes anything, returns the
-        name of a new snapshot that keeps the previous state."""
+    def restore(self, grown: frozenset[str] = frozenset()) -> str | None:
+        """Returns the target to its last complete snapshot. If that changes anything, or if files
+        have `grown` within it, returns the name of a snapshot that keeps the previous state."""
         self.commit()
-        closed = self._close_files()
-        found, last = self.changes(), self.state.last
-        found = replace(found, modified=found.modified | closed)  # Closing has set their times.
+        self.close_files()
+        found, last = self.all_changes(), self.state.last
+        found = replace(found, modified=found.modified | grown)
         self.save(pending="", step=Step.IDLE, problem="")
         if not found:
             self.delete_snapshots(self.place, [CANDIDATE])
@@ -168,16 +204,17 @@ class Target:
             return kept
         wanted = top.in_snapshot(last)
         plan = with_hidden_moves(found.reversed(), top.in_snapshot(kept), wanted)
+        growing = GrowingFiles(wanted, {}, trusts_times=False)
         # Another job name keeps the parked names apart from those of an interrupted round.
-        with self.copying(job=kept) as copy:
+        with self.copying(kept, growing) as copy:
             replay = Replay(copy, plan, wanted, top)
             replay.detach()
             replay.attach()
             replay.fill()
-        self.finish(last, self.audit(plan, wanted, since=kept))
+        self.finish(last, plan, growing, kept)
         return kept
 
-    def _close_files(self) -> frozenset[str]:
+    def close_files(self) -> frozenset[str]:
         """Takes all files away from their writers, so that a snapshot has their flushed bytes.
         Returns their paths."""
         hdfs, end_s = self.place.hdfs, time.monotonic() + RECOVERY_S

@@ -21,6 +21,7 @@ from hdfsd.snapshots.policy import stored_policy
 from hdfsd.wire.messages import xattr
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
+from tests.support.distcp_runs import take_snapshot
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mounts import mounted, shell
 from tests.support.real.trees import change_at_random, contents, described, put, root_of
@@ -148,9 +149,18 @@ def test_a_mirror_of_hadoop(conf: Path, top: Place) -> None:
         writer.write(b"begun")
         writer.flush()
         must(conf, once)
-        writer.write(b" and ended")
+        assert contents(target) == {"open": b"begun"}
+        writer.write(b" and")
+        writer.flush(sync=True)
+        must(conf, once)
+        assert contents(target) == {"open": b"begun and"}
+        writer.write(b" ended")
     must(conf, once)
     assert contents(target) == {"open": b"begun and ended"}
+    top.hdfs.truncate(f"{source.path}/open", 0)
+    top.hdfs.append(f"{source.path}/open", iter([b"the same length"]), False)
+    must(conf, once)
+    assert contents(target) == {"open": b"the same length"}
     for _ in range(4):
         change_at_random(source, dice, 25)
         must(conf, once)
@@ -158,6 +168,32 @@ def test_a_mirror_of_hadoop(conf: Path, top: Place) -> None:
     change_at_random(target, dice, 10)
     must(conf, f"mirror promote {target}")
     assert described(target) == described(source)
+
+    must(conf, back := f"mirror --once {target} {source}")
+    killed = top.hdfs.create(f"{target.path}/killed", NewFile(1, 0o644, 0o644))
+    killed.write(b"flushed")
+    killed.flush()
+    killed.disconnect()
+    for line in (back, f"mirror promote {source}", once):
+        must(conf, line)
+    assert contents(source)["killed"] == b"flushed"
+    assert described(target) == described(source)
+
+
+def test_a_diff_has_what_hadoop_does_not_report(conf: Path, top: Place) -> None:
+    source, target, hdfs = top / "src", top / "dst", top.hdfs
+    put(source, {"rewritten": b"old"})
+    with hdfs.create(f"{source.path}/open", NewFile(1, 0o644, 0o644)) as writer:
+        writer.write(b"grown in the snapshot")
+        writer.flush()
+        take_snapshot("s1", source)
+        must(conf, f"distcp {source.in_snapshot('s1')} {target}")
+        take_snapshot("s1", target)
+    hdfs.truncate(f"{source.path}/rewritten", 0)
+    hdfs.append(f"{source.path}/rewritten", iter([b"new"]), False)
+    take_snapshot("s2", source)
+    must(conf, f"distcp -update -diff s1 s2 {source} {target}")
+    assert contents(target) == {"rewritten": b"new", "open": b"grown in the snapshot"}
 
 
 def test_a_mirror_of_hadoop_with_a_policy_on_each_side(conf: Path, top: Place) -> None:

@@ -31,8 +31,8 @@ SUPERUSER = "hdfs"
 
 
 class MemoryCluster(HandlerRig):
-    def __init__(self) -> None:
-        super().__init__(ha=False)
+    def __init__(self, keys: dict[str, Any]) -> None:
+        super().__init__(ha=False, **keys)
         self.add_nodes("dn")
         self.data: dict[int, bytes] = {}
         """The bytes of each block, by its id."""
@@ -44,8 +44,8 @@ class MemoryClusters:
     """A cluster for each host name, made on first use. `east`, `east:8020` and `east.example` are
     addresses of one cluster."""
 
-    def __init__(self, clients: Clients) -> None:
-        self.clients = clients
+    def __init__(self, clients: Clients, keys: dict[str, str]) -> None:
+        self.clients, self._keys = clients, keys
         self.user = SUPERUSER
         """The user who makes all calls."""
         self.changes = 0
@@ -66,7 +66,7 @@ class MemoryClusters:
         name = authority.partition(":")[0].partition(".")[0]
         with self.lock:
             if name not in self._clusters:
-                self._clusters[name] = MemoryCluster()
+                self._clusters[name] = MemoryCluster(self._keys)
             return self._clusters[name]
 
     @contextmanager
@@ -145,7 +145,7 @@ class _Writer:
 def memory_clusters(keys: dict[str, str] | None = None) -> Iterator[MemoryClusters]:
     """Connects every HdfsFileSystem of this process to new clusters while the block runs."""
     values = {"fs.defaultFS": "hdfs://east", "dfs.replication": "1", **(keys or {})}
-    world = MemoryClusters(Clients(Configuration.parse([], values)))
+    world = MemoryClusters(Clients(Configuration.parse([], values)), keys or {})
 
     def writer(client: HdfsFileSystem, path: str, new: NewFile, created: Any) -> _Writer:
         return _Writer(world, client, path, created.fs.fileId)

@@ -15,7 +15,9 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 from urllib.request import urlopen
 
@@ -28,8 +30,9 @@ from hdfsd.copying.places import Place
 from hdfsd.copying.replay import Replay
 from hdfsd.deploy.shipped_files import shipped_text
 from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.mirror import pairing
+from hdfsd.mirror import pairing, rounds
 from hdfsd.mirror.audit import ReplacementGuard
+from hdfsd.mirror.growing import GrowingFiles
 from hdfsd.mirror.rounds import Rounds
 from hdfsd.mirror.state import NeedsOperator, Step
 from hdfsd.mirror.target import RULES, Target, snapshots_of
@@ -209,12 +212,12 @@ def test_those_cuts_find_a_step_that_is_not_stored(
 
 
 @pytest.mark.parametrize(
-    ("rounds", "seed"), [(10, 10), pytest.param(40, FRESH_SEED, marks=pytest.mark.soak)]
+    ("count", "seed"), [(10, 10), pytest.param(40, FRESH_SEED, marks=pytest.mark.soak)]
 )
 @pytest.mark.soak
-def test_random_changes_with_interrupted_rounds(pair: Pair, rounds: int, seed: int) -> None:
+def test_random_changes_with_interrupted_rounds(pair: Pair, count: int, seed: int) -> None:
     dice = random.Random(seed)
-    for _ in range(rounds):
+    for _ in range(count):
         change_at_random(pair.source, dice, 25)
         is_cut_off(pair, dice.randrange(1, 50))
         if dice.random() < 0.2:
@@ -269,7 +272,8 @@ def test_a_changed_target_stops_the_mirror(pair: Pair, moment: str) -> None:
 def test_a_foreign_file_with_the_old_length_and_time_is_kept(pair: Pair) -> None:
     put(pair.source, {"log": b"12"})
     old = (pair.target / "log").status()
-    guard = ReplacementGuard(Changes(), pair.source, pair.target, *snapshots_of(pair.source))
+    growing = GrowingFiles(pair.source, {}, trusts_times=True)
+    guard = ReplacementGuard(Changes(), growing, pair.target, *snapshots_of(pair.source))
     assert guard.may_replace(pair.target / "log")
     put(pair.target, {"log": b"x"})
     pair.target.hdfs.set_times(old.path, old.modified_ms, -1)
@@ -302,22 +306,59 @@ def test_a_writer_in_the_target_stops_the_mirror(pair: Pair) -> None:
         assert "(open a)" in pair.once(code=3)
 
 
-@pytest.mark.soak
-def test_an_open_file_is_named_until_it_is_closed(pair: Pair) -> None:
+def test_an_open_file_costs_only_its_new_bytes(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
     def named() -> list[str]:
         return list(json.loads(pair.run(f"mirror status --json {pair.target}"))["openFiles"])
 
-    log = pair.source / "log"
-    with log.hdfs.reopen(log.path):
-        assert f"{log} was open" in pair.once()
-        assert named() == [str(log)]
-    assert "was open" not in pair.once()
-    assert named() == []
+    def counted(hdfs: HdfsFileSystem, path: str, *span: Any) -> Iterator[bytes]:
+        for chunk in read(hdfs, path, *span):
+            sizes.append(len(chunk) * path.endswith("/log"))
+            yield chunk
+
+    log, read, data = pair.source / "log", HdfsFileSystem.read, FILES["log"]
+    sizes: list[int] = []
+    monkeypatch.setattr(HdfsFileSystem, "read", counted)
     with log.hdfs.reopen(log.path) as writer:
-        writer.write(b" and flushed")
-        writer.flush()
+        for more in (os.urandom(100_000), b"a line", b""):
+            writer.write(more)
+            writer.flush()
+            sizes.clear()
+            pair.round()
+            assert sum(sizes) == 2 * len(more), "they are read from the source and from the copy"
+            assert contents(pair.target / "log") == {".": (data := data + more)}
+        assert named() == [str(log)]
+    assert "0 copied, 0 appended to" in pair.once()
+    assert named() == []
+    pair.assert_equal()
+
+
+def test_a_deleted_log_does_not_shorten_its_copy(pair: Pair) -> None:
+    log, attach = pair.source / "log", Replay.attach
+    writer = log.hdfs.reopen(log.path)
+    for more in (b" copied", b" too late"):
         pair.round()
-        assert f"{log} was open" in pair.run(f"mirror promote {pair.target}")
+        writer.write(more)
+        writer.flush()
+    writer.disconnect()
+    with pytest.MonkeyPatch.context() as patched:
+        patched.setattr(Replay, "attach", lambda one: (attach(one), log.handle.delete()))
+        pair.round()
+    assert contents(pair.target)["log"] == b"1 copied"
+    pair.round()
+    pair.assert_equal()
+
+
+def test_the_comparison_of_all_files_goes_on_in_later_rounds(
+    pair: Pair, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A report does not name a file with a new time. Each round has time for one directory."""
+    seconds = itertools.count(step=0.6)
+    monkeypatch.setattr(rounds, "time", SimpleNamespace(monotonic=lambda: next(seconds)))
+    pair.source.hdfs.set_times((pair.source / "job/tmp/part").path, 7, -1)
+    with pairing.paired(pair.source, pair.target, RULES, print) as target:
+        running = Rounds(pair.source, target)
+        assert [running.run_one() is None for _ in range(4)] == [True, True, False, True]
+    pair.assert_equal()
 
 
 def test_the_retention_is_remembered(pair: Pair) -> None:
@@ -344,7 +385,8 @@ def test_zones_striped_files_and_open_files(clusters: dict[str, Cluster], pair: 
     east.set_erasure_coding(f"{source.path}/striped", "XOR-2-1-1024k")
     pair.run("ec -fs hdfs://west -enablePolicy -policy XOR-2-1-1024k")
     put(source, {"zone/d/x": b"secret", "zone/y": b"other", "striped/s": os.urandom(3 << 20)})
-    with source.hdfs.create(f"{source.path}/open", NewFile(1, 0o644, 0o644)) as writer:
+    attach = Replay.attach
+    with source.hdfs.create(f"{source.path}/zone/open", NewFile(1, 0o644, 0o644)) as writer:
         for _ in range(2):
             writer.write(b"line")
             writer.flush()
@@ -352,10 +394,17 @@ def test_zones_striped_files_and_open_files(clusters: dict[str, Cluster], pair: 
             writer.write(b"unknown to the NameNode")
             writer.flush()
             pair.round()
-            pair.assert_common_snapshots()
+            pair.assert_equal()
+        writer.write(b" and rotated")
+        writer.flush()
+        with pytest.MonkeyPatch.context() as patched:
+            rotate = partial(pair.move, "zone/open zone/open.1")
+            patched.setattr(Replay, "attach", lambda one: (attach(one), rotate()))
+            pair.round()
+        assert contents(pair.target)["zone/open"] == contents(source)["zone/open.1"]
     pair.move("zone/y zone/d/y", "zone job/zone", "striped/s s")
     source.hdfs.append(f"{source.path}/job/zone/d/x", iter([b" and more"]), False)
-    assert "0 copied, 2 appended to, 3 renamed" in pair.once()
+    assert "0 copied, 1 appended to, 4 renamed" in pair.once()
     pair.assert_equal()
     assert b"secret" not in contents(pair.target.at(f"/.reserved/raw{source.path}"))["job/zone/d/x"]
     pair.move("job/zone zone")
@@ -432,6 +481,21 @@ def test_the_drill_of_the_manual(clusters: dict[str, Cluster], tmp_path: Path) -
         east.close()  # This deletes all its disks.
         follow("after the loss of east")
         assert contents(pair.target) == FILES | {"west": b"new", "east": b"again"}
+
+
+@pytest.mark.soak
+def test_the_way_back_of_earlier_manuals_still_works(pair: Pair) -> None:
+    killed = pair.source.hdfs.reopen((pair.source / "log").path)
+    killed.write(b" and flushed")
+    killed.flush()
+    killed.disconnect()
+    pair.once()
+    (path,) = re.findall(r"^open +(.+)", pair.run(f"mirror status {pair.target}"), re.M)
+    pair.run(f"debug recoverLease -retries 10 -path {path}")
+    pair.once()
+    pair.run(f"mirror promote {pair.target}")
+    pair.run(f"mirror --once {pair.target} {pair.source}")
+    assert contents(pair.source) == contents(pair.target) == FILES | {"log": b"1 and flushed"}
 
 
 def test_systemd_accepts_the_unit(tmp_path: Path, need_program: Callable[[str, str], str]) -> None:

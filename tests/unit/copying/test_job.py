@@ -155,3 +155,32 @@ def test_a_vanished_source_deletes_nothing(world: MemoryClusters) -> None:
     with released, pytest.raises(Stopped, match="has vanished"):
         released.prune(target, source.__truediv__)
     assert tree_of(target) == TREE | {"extra": b""}
+
+
+@pytest.mark.parametrize("captures", ["true", "false"])
+@pytest.mark.parametrize("end", ["s2", "."])
+def test_a_diff_has_the_growth_of_an_open_file(captures: str, end: str) -> None:
+    with memory_clusters({"dfs.namenode.snapshot.capture.openfiles": captures}) as world:
+        build(source := world.place(SOURCE), TREE)
+        closed, left_open = (source.hdfs.reopen(f"/w/s/{name}") for name in ("sub/f", "f"))
+        take_snapshot("s1", source)
+        assert distcp(source.in_snapshot("s1"), TWIN).code == 0
+        take_snapshot("s1", target := world.place(TWIN))
+        closed.write(b" and more")
+        closed.complete()
+        source.hdfs.move("/w/s/sub", "/w/s/moved")
+        take_snapshot("s2", source)
+        left_open.write(b" and flushed")
+        assert distcp("-update", "-diff", "s1", end, source, target).code == 0
+        flushed = b"12 and flushed" if end == "." else b"12"
+        assert tree_of(target) == {"f": flushed, "moved": None, "moved/f": b"1 and more"}
+
+
+def test_an_open_file_is_not_taken_back_to_a_snapshot(world: MemoryClusters) -> None:
+    take_snapshot("s1", source := world.place(SOURCE))
+    (writer := source.hdfs.reopen("/w/s/f")).write(b" and flushed")
+    words = "-update", "-rdiff", ".", "s1", source, source
+    code, output = distcp(*words)
+    assert (code, "/w/s/f is open" in output) == (25, True)
+    writer.complete()
+    assert (distcp(*words).code, tree_of(source)) == (0, TREE)

@@ -1,20 +1,28 @@
 """A mirror between clusters in memory, whose every command is interrupted and then repeated.
 
-The model is the description of the tree that each side must have.
+The model is the description of the tree that each side must have. Some files are open, and only
+their readers see the last write.
 """
 
 from __future__ import annotations
 
 import random
+import threading
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
+from typing import Any
 
 import hypothesis
 import pytest
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 
-from hdfsd.mirror import pairing
+from hdfsd.base.errors import RemoteFault
+from hdfsd.client.new_file import NewFile
+from hdfsd.copying.places import Place
+from hdfsd.mirror import growing, pairing, way_back
+from hdfsd.mirror.growing import GrowingFiles
 from hdfsd.mirror.rounds import Rounds
 from hdfsd.mirror.service import Service
 from hdfsd.mirror.state import NeedsOperator
@@ -24,9 +32,9 @@ from tests.support.fakes.memory_clusters import MemoryClusters, memory_clusters
 from tests.support.real.trees import change_at_random, contents, described, put
 
 CUTS = st.integers(1, 40)
-STEPS = st.lists(
-    st.tuples(st.sampled_from(["catch_up", "lose_source", "intrude"]), CUTS, CUTS), max_size=4
-)
+KINDS = st.sampled_from(["catch_up", "lose_source", "intrude", "switch", "write_meanwhile"])
+STEPS = st.lists(st.tuples(KINDS, CUTS, CUTS), max_size=4)
+CAPTURE = "dfs.namenode.snapshot.capture.openfiles"
 NAMES = st.text("a .*%é\n", min_size=1, max_size=3).filter(lambda name: name.strip("."))
 
 
@@ -34,6 +42,36 @@ class Sites:
     def __init__(self, world: MemoryClusters, dice: random.Random) -> None:
         self.world, self.dice = world, dice
         self.source, self.target = world.place("hdfs://east/s"), world.place("hdfs://west/t")
+        self.writers: list[Any] = []
+
+    def change(self) -> None:
+        change_at_random(self.source, self.dice, 12)
+        for _ in range(6):
+            self.write(self.dice.choice(["create", "append", "rewrite", "write", "write", "close"]))
+
+    def write(self, kind: str) -> None:
+        """Lets a writer take one step. Its file may be gone, or have another writer."""
+        dice, hdfs = self.dice, self.source.hdfs
+        new = (self.source / f"log{dice.randrange(1000)}").path
+        old = dice.choice([one.path for _, one in self.source.walk()][1:] or [new])
+        writer = dice.choice(self.writers) if self.writers else None
+        with suppress(RemoteFault):
+            if kind == "rename":
+                return hdfs.move(old, new)
+            if kind == "close" and writer:
+                self.writers.remove(writer)
+                return writer.complete()
+            if kind == "rewrite":
+                hdfs.truncate(old, 0)
+            if kind != "write" or writer is None:
+                creates = kind == "create"
+                writer = hdfs.create(new, NewFile(1, 0o644, 0o644)) if creates else hdfs.reopen(old)
+                self.writers.append(writer)
+            writer.write(dice.randbytes(dice.choice([5, 5, 10])))
+        return None
+
+    def reverse(self) -> None:
+        self.source, self.target, self.writers = self.target, self.source, []
 
     def once(self, *, discards: bool = False) -> None:
         rules = replace(RULES, workers=1)
@@ -48,16 +86,16 @@ class Sites:
 
     def catch_up(self, *cuts: int, discards: bool = False) -> None:
         for cut in cuts:
-            change_at_random(self.source, self.dice, 12)
+            self.change()
             self.interrupted(cut, lambda: self.once(discards=discards))
         wanted = described(self.source)
         self.once(discards=discards)
-        assert described(self.target) == described(self.source) == wanted
+        assert described(self.target) == described(self.source) == wanted, "the trees differ"
 
     def lose_source(self, in_round: int, afterwards: int) -> None:
         """Promotes the target after half a round, and reverses the mirror."""
         complete = described(self.source)
-        change_at_random(self.source, self.dice, 12)
+        self.change()
         newest = described(self.source)
         self.interrupted(in_round, self.once)
         self.interrupted(afterwards, lambda: pairing.promote(self.target, print))
@@ -65,12 +103,41 @@ class Sites:
         assert described(self.target) in (complete, newest)
         with pytest.raises(NeedsOperator, match="has been promoted"):
             self.once()
-        self.source, self.target = self.target, self.source
+        abandoned = set(contents(self.source).values())
+        self.reverse()
         self.catch_up(afterwards, discards=True)
+        assert abandoned <= _saved(self.target), "the way back has lost bytes"
+
+    def switch(self, in_round: int, afterwards: int) -> None:
+        """Changes the direction as planned, without closing the files of the stopped writers."""
+        self.catch_up(in_round)
+        wanted = described(self.source)
+        pairing.promote(self.target, print)
+        assert described(self.target) == wanted
+        self.reverse()
+        self.catch_up(afterwards)
+
+    def write_meanwhile(self, rarity: int, afterwards: int) -> None:
+        """Lets the writers go on during a round, which must get all that they had flushed."""
+        self.change()
+        flushed, turn = contents(self.source).values(), threading.Lock()
+
+        def interfere(*_: object) -> None:
+            if not self.dice.randrange(rarity + 10) and turn.acquire(blocking=False):
+                self.write(self.dice.choice(["append", "write", "close", "rename"]))
+                turn.release()
+
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(self.world, "before_call", interfere)
+            self.once()
+        copies = contents(self.target).values()
+        is_whole = all(any(copy.startswith(data) for copy in copies) for data in flushed)
+        assert is_whole, "flushed bytes are missing"
+        self.catch_up(afterwards)
 
     def intrude(self, in_round: int, afterwards: int) -> None:
         """Writes into the target after half a round. The data must be named, and then kept."""
-        change_at_random(self.source, self.dice, 12)
+        self.change()
         self.interrupted(in_round, self.once)
         data = self.dice.randbytes(20)
         ordinary = [path for path in contents(self.target) if ".distcp." not in path]
@@ -78,23 +145,55 @@ class Sites:
         with pytest.raises(NeedsOperator, match="someone has changed"):
             self.once()
         self.catch_up(afterwards, discards=True)
-        kept = map(self.target.in_snapshot, snapshots_of(self.target))
-        assert any(data in contents(snapshot).values() for snapshot in kept)
+        assert data in _saved(self.target)
 
 
-@pytest.mark.parametrize(
-    ("examples", "drawn_from"), [(20, None), pytest.param(50, FRESH_SEED, marks=pytest.mark.soak)]
-)
-def test_success_means_equal_trees(examples: int, drawn_from: int | None) -> None:
+def _saved(side: Place) -> set[bytes]:
+    states = [side, *map(side.in_snapshot, snapshots_of(side))]
+    return {data for state in states for data in contents(state).values()}
+
+
+def search(examples: int, drawn_from: int | None, kinds: Any = STEPS) -> None:
     @hypothesis.seed(drawn_from)
-    @settings(max_examples=examples, phases=[Phase.generate])
-    @given(st.integers(0), st.sets(NAMES, min_size=1, max_size=3), CUTS, STEPS)
+    @settings(max_examples=examples, phases=[Phase.generate], report_multiple_bugs=False)
+    @given(st.integers(0), st.sets(NAMES, min_size=1, max_size=3), CUTS, kinds)
     def check(seed: int, names: set[str], cut: int, steps: list[tuple[str, int, int]]) -> None:
-        with memory_clusters() as world:
-            sites = Sites(world, random.Random(seed))
+        dice = random.Random(seed)
+        with memory_clusters({CAPTURE: dice.choice(["true", "false"])}) as world:
+            sites = Sites(world, dice)
             put(sites.source, {f"{name}/{name}": name.encode() for name in names})
             sites.catch_up(cut)
             for step, *cuts in steps:
                 getattr(sites, step)(*cuts)
 
     check()
+
+
+@pytest.mark.parametrize(
+    ("examples", "drawn_from"), [(20, None), pytest.param(50, FRESH_SEED, marks=pytest.mark.soak)]
+)
+def test_success_means_equal_trees(examples: int, drawn_from: int | None) -> None:
+    search(examples, drawn_from)
+
+
+BUGS: dict[str, tuple[object, str, object, str, str]] = {
+    "copies only snapshots": (GrowingFiles, "has", lambda *_: False, "catch_up", "trees differ"),
+    "loses renamed files": (
+        growing,
+        "real_place",
+        lambda place: place,
+        "write_meanwhile",
+        "missing",
+    ),
+    "discards flushed bytes": (way_back, "_is_kept", lambda *_: True, "lose_source", "lost bytes"),
+}
+
+
+@pytest.mark.soak
+@pytest.mark.planted
+@pytest.mark.parametrize("bug", BUGS)
+def test_the_model_finds_a_planted_bug(monkeypatch: pytest.MonkeyPatch, bug: str) -> None:
+    owner, name, member, kind, complaint = BUGS[bug]
+    monkeypatch.setattr(owner, name, member)
+    with pytest.raises(AssertionError, match=complaint):
+        search(300, None, st.tuples(st.just(kind), CUTS, CUTS).map(lambda step: [step]))
