@@ -12,6 +12,7 @@ from hdfsd.config.http.http_authentication import HttpAuthentication
 from hdfsd.config.http.http_limits import HttpLimits
 from hdfsd.config.http.web_logins import works_without_kerberos
 from hdfsd.config.protection.security import Role, SecuritySettings
+from hdfsd.config.protection.znode_owners import ZnodeOwners
 from hdfsd.config.site_hosts import takeover_hosts
 from hdfsd.config.web_addresses import TlsAddress, WebServer
 from hdfsd.daemons.http_guard import http_guard, login_guard
@@ -68,8 +69,16 @@ class RealPorts:
         login = login_on(self.network)
         return login is not None and login.settings.kerberos
 
-    def znodes(self, quorum: str, *, session_ms: int, patience_ms: int) -> Znodes:
+    def znodes(
+        self,
+        quorum: str,
+        *,
+        session_ms: int,
+        patience_ms: int,
+        owned: tuple[str, ZnodeOwners] | None = None,
+    ) -> Znodes:
         # The imports are local because few daemons need kazoo.
+        from hdfsd.io.zookeeper.closing import OwnedZnodes
         from hdfsd.io.zookeeper.sasl import JOURNAL_OPTIONS, login_for
         from hdfsd.io.zookeeper.tls import context_for
         from hdfsd.io.zookeeper.znodes import ZooKeeperZnodes
@@ -82,6 +91,8 @@ class RealPorts:
             patience_ms=patience_ms,
             login=login,
             tls=context_for("namenode"),
+            inherits_acl=owned is not None,
+            update_acl=owned and OwnedZnodes.of_journal(*owned, login).update,
         )
 
     def shared_files(self, timeout_ms: int) -> SharedFiles:

@@ -10,6 +10,7 @@ import secrets
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from dataclasses import replace
+from functools import partial
 
 from hdfsd.base.errors import LinkError, StorageError
 from hdfsd.config.configuration import Configuration
@@ -126,6 +127,7 @@ async def _repeat(job: Callable[[], Awaitable[int]]) -> None:
 
 def _znodes(conf: Configuration, shared: SharedLogins, daemon: str) -> Znodes:
     # The imports are local because a single server needs no kazoo.
+    from hdfsd.io.zookeeper.closing import close_secrets
     from hdfsd.io.zookeeper.sasl import ZooKeeperLogin, login_for
     from hdfsd.io.zookeeper.znodes import ZooKeeperZnodes
 
@@ -144,13 +146,16 @@ def _znodes(conf: Configuration, shared: SharedLogins, daemon: str) -> Znodes:
         login = ZooKeeperLogin(own, properties, is_required=True)
         acl = f"sasl:{re.split('[/@]', shared.keytab.principal)[0]}:cdrwa"
     stores = (one and _with_password(conf, one) for one in (shared.truststore, shared.keystore))
+    entries, paths = parse_acl(acl), [*filter(None, (shared.secret_path, shared.tokens_path))]
+    close = partial(close_secrets, paths=paths, acl=frozenset(entries))
     return ZooKeeperZnodes(
         shared.quorum,
         session_timeout_ms=shared.session_ms,
         patience_ms=shared.patience_ms,
         login=login,
         tls=context_for(daemon, *stores),
-        acl=parse_acl(acl),
+        acl=entries,
+        update_acl=close if shared.keytab else None,
         advice=f"compare {shared.auth_key} and its principal with the ACL of that znode",
     )
 

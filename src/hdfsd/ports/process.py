@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import Protocol
 
+from hdfsd.config.protection.znode_owners import ZnodeOwners
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import Disk
 from hdfsd.ports.http import HttpClient, HttpServer
@@ -35,9 +36,17 @@ class ProcessPorts(Protocol):
     @property
     def http_client(self) -> HttpClient: ...
 
-    def znodes(self, quorum: str, *, session_ms: int, patience_ms: int) -> Znodes:
+    def znodes(
+        self,
+        quorum: str,
+        *,
+        session_ms: int,
+        patience_ms: int,
+        owned: tuple[str, ZnodeOwners] | None = None,
+    ) -> Znodes:
         """Returns a client for the ZooKeeper servers in `quorum` (host:port,host:port). Its calls
-        wait up to `patience_ms` for ZooKeeper."""
+        wait up to `patience_ms` for ZooKeeper. `owned` names a znode that only its owners may
+        change, at a secure site."""
         ...
 
     def shared_files(self, timeout_ms: int) -> SharedFiles:

@@ -4,26 +4,38 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
+from kazoo.client import KazooClient
+from kazoo.exceptions import NoAuthError
 
 from hdfsd.base.errors import ConfigError, ConnectFailed, StorageError
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.protection.znode_owners import ZnodeOwners
 from hdfsd.config.settings.failover import FailoverSettings
+from hdfsd.config.settings.shared_logins import OF_KMS
 from hdfsd.daemons import failover
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.io.locks.choose import coordination_of
 from hdfsd.io.network import TcpNetwork
+from hdfsd.io.zookeeper.closing import acl_at
+from hdfsd.io.zookeeper.connection import ConnectionHandler
+from hdfsd.io.zookeeper.sasl import SaslConnection, ZooKeeperLogin
 from hdfsd.minicluster.realm import NAME, Realm
 from hdfsd.ports.coordination import Coordination, SessionState
+from hdfsd.ports.znode_acl import parse_acl
+from hdfsd.ports.znodes import Create, Znodes
+from hdfsd.security.tokens.znode_formats import CookieSecrets, write_secrets
 from hdfsd.security.zookeeper_login import DIGEST_MODULE, JAAS_PROPERTY, KERBEROS_MODULE
 from tests.support.certificates import authority, issue
 from tests.support.real.kdc import login_as
+from tests.support.real.kms import Kms, kerberos_site
 from tests.support.real.ports import HOST, free_ports
 from tests.support.real.processes import Process
 from tests.support.real.unreliable_port import UnreliablePort
@@ -34,10 +46,12 @@ from tests.support.real.zookeeper import (
     jaas_section,
     write_zoo_cfg,
 )
+from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.zookeeper]
 
 ONLY_NN = {"ha.zookeeper.acl": "sasl:nn:cdrwa"}
+OPEN, CLOSED = "world:anyone:cdrwa", "world:anyone:r,sasl:nn:cdrwa"
 UseJaas = Callable[..., None]
 
 
@@ -233,6 +247,133 @@ def test_the_znodes_of_a_journal_use_the_login_of_the_process(
             await znodes.close()
 
     asyncio.run(story())
+
+
+@contextmanager
+def stranger(server: Server, realm: Realm) -> Iterator[KazooClient]:
+    """Yields a client of bob, who owns no znodes."""
+    client = KazooClient(
+        f"{HOST}:{server.port}", handler=ConnectionHandler(session_timeout_ms=60_000, servers=1)
+    )
+    ready = threading.Event()
+    login = ZooKeeperLogin(login_as(realm, "bob").settings, {}, is_required=True)
+    SaslConnection(client, login, ready.set, lambda _: None)
+    client.start(60)
+    assert ready.wait(60)
+    try:
+        yield client
+    finally:
+        client.stop()
+        client.close()
+
+
+async def has_acl(client: KazooClient, path: str, acl: str) -> None:
+    wanted = frozenset(parse_acl(acl))
+    await asyncio.to_thread(wait_for, f"{acl} on {path}", lambda: acl_at(client, path) == wanted)
+
+
+def test_a_new_election_is_closed_until_the_site_opens_it(kerberised: Server, realm: Realm) -> None:
+    values = site(kerberised.port, realm) | {"ha.zookeeper.parent-znode": "/new"}
+    take_lock(values)
+    with stranger(kerberised, realm) as bob:
+        with pytest.raises(NoAuthError):
+            bob.create("/new/ns1/ActiveBreadCrumb")
+
+        async def story() -> None:
+            lock = lock_of(values | {"ha.zookeeper.acl": OPEN})
+            try:
+                await lock.open(lambda _: None)
+                assert await lock.try_lock(b"nn1")
+                await has_acl(bob, "/new/ns1", OPEN)
+            finally:
+                await lock.close()
+
+        asyncio.run(story())
+
+
+def test_an_open_election_closes_when_all_controllers_have_logged_in(
+    kerberised: Server, realm: Realm
+) -> None:
+    values = site(kerberised.port, realm) | {"ha.zookeeper.parent-znode": "/old"}
+    take_lock(values | {"ha.zookeeper.acl": OPEN})
+    take_lock(values)  # A format waits for the other controller too, which may be Hadoop's.
+
+    async def story(bob: KazooClient) -> None:
+        first, second = (lock_of(values | {"dfs.ha.namenode.id": one}) for one in ("nn1", "nn2"))
+        try:
+            await first.open(lambda _: None)
+            assert await first.try_lock(b"nn1")
+            await first.write_breadcrumb(b"nn1", None)
+            bob.set("/old/ns1/ActiveBreadCrumb", b"nn1")
+            await second.open(lambda _: None)
+            assert not await second.try_lock(b"nn2")
+            for name in ("", "/ActiveBreadCrumb", "/ActiveStandbyElectorLock"):
+                await has_acl(bob, f"/old/ns1{name}", CLOSED)
+            assert bob.get("/old/ns1/ActiveBreadCrumb")[0] == b"nn1"
+            await first.delete_breadcrumb(1)
+            assert await second.try_lock(b"nn2")
+            await second.write_breadcrumb(b"nn2", None)
+            await has_acl(bob, "/old/ns1/ActiveBreadCrumb", CLOSED)
+            await has_acl(bob, "/old", OPEN)  # Other clusters may share the parent.
+        finally:
+            await first.close()
+            await second.close()
+
+    with stranger(kerberised, realm) as bob:
+        asyncio.run(story(bob))
+
+
+def test_the_znodes_of_a_journal_close_too(kerberised: Server, realm: Realm) -> None:
+    conf = Configuration.parse([], site(kerberised.port, realm))
+    ports = RealPorts(network=TcpNetwork(login_as(realm, "nn")))
+
+    def znodes_of(node_id: str) -> Znodes:
+        owners = ZnodeOwners.of(conf, "ns1", node_id)
+        assert owners is not None
+        limits = {"session_ms": 60_000, "patience_ms": 60_000}
+        return ports.znodes(f"{HOST}:{kerberised.port}", owned=("/journal", owners), **limits)
+
+    async def story(bob: KazooClient) -> None:
+        bob.ensure_path("/journal/ledgers/old")
+        first, second = znodes_of("nn1"), znodes_of("nn2")
+        try:
+            assert await first.children("/journal/ledgers") == ["old"]
+            assert await second.children("/journal/ledgers") == ["old"]
+            await has_acl(bob, "/journal/ledgers/old", CLOSED)
+            await first.ensure("/bookies/00")
+            steps = [Create("/journal/ledgers/new", b""), Create("/bookies/00/L1", b"")]
+            assert await first.commit(steps)
+            await has_acl(bob, "/journal/ledgers/new", CLOSED)
+            await has_acl(bob, "/bookies/00/L1", OPEN)  # BookKeeper's recovery changes ledgers.
+        finally:
+            await first.close()
+            await second.close()
+
+    with stranger(kerberised, realm) as bob:
+        asyncio.run(story(bob))
+
+
+def test_a_kms_with_a_login_closes_the_secret_that_was_open(
+    kerberised: Server, realm: Realm, tmp_path: Path
+) -> None:
+    own = {
+        "connection.string": f"{HOST}:{kerberised.port}",
+        "path": "/kms/secret",
+        "kerberos.keytab": str(realm.keytab("nn")),
+        "kerberos.principal": "nn/localhost",
+    }
+    keys = {f"{OF_KMS.secret}.zookeeper.{key}": text for key, text in own.items()}
+
+    def is_refused(path: str) -> bool:
+        with suppress(NoAuthError):
+            return not bob.get(path)
+        return True
+
+    with stranger(kerberised, realm) as bob:
+        secret = write_secrets(CookieSecrets(bytes(32), bytes(32), b"", 2**62))
+        bob.create("/kms/secret", secret, makepath=True)
+        with Kms(tmp_path, kerberos_site(realm) | keys | {OF_KMS.secret: "zookeeper"}) as kms:
+            kms.process.wait_for("an ACL", lambda: is_refused("/kms/secret") and is_refused("/kms"))
 
 
 def test_a_session_logs_in_again_after_its_ticket_has_expired(

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import keyed_values, setting
+from hdfsd.config.protection.znode_owners import ZnodeOwners
 
 ENSEMBLE = "dfs.namenode.bookkeeperjournal.ensemble-size"
 QUORUM = "dfs.namenode.bookkeeperjournal.quorum-size"
@@ -28,6 +29,7 @@ class BookKeeperSettings:
     session_ms: int = setting("dfs.namenode.bookkeeperjournal.zk.session.timeout")
     ledgers_root: str
     """BookKeeper's own znode, `/ledgers`."""
+    owners: ZnodeOwners | None = None
 
     @property
     def lost_ms(self) -> int:
@@ -35,7 +37,9 @@ class BookKeeperSettings:
         return LOST_AFTER * self.add_ms
 
     @classmethod
-    def from_configuration(cls, conf: Configuration) -> BookKeeperSettings:
+    def from_configuration(
+        cls, conf: Configuration, owners: ZnodeOwners | None = None
+    ) -> BookKeeperSettings:
         """Raises ConfigError for quorums that do not fit into each other."""
         values = keyed_values(cls, conf)
         ensemble_size, write_quorum = values["ensemble_size"], values["write_quorum"]
@@ -52,5 +56,6 @@ class BookKeeperSettings:
             ack_quorum=ack_quorum,
             password=conf.get("dfs.namenode.bookkeeperjournal.digestPw") or "",
             ledgers_root=root,
+            owners=owners,
             **values,
         )

@@ -30,6 +30,7 @@ from hdfsd.config.nameservices import (
     shared_directory_of,
 )
 from hdfsd.config.protection.security import Role, SecuritySettings
+from hdfsd.config.protection.znode_owners import ZnodeOwners
 from hdfsd.config.settings.locks import LeaseSettings, lease_settings, takeover_silence_ms
 from hdfsd.config.web_addresses import HttpPolicy, http_policy, web_address
 
@@ -89,6 +90,7 @@ class ZooKeeperSettings:
     tls: ZooKeeperTls | None
     security: SecuritySettings = field(default_factory=SecuritySettings)
     """The NameNode's login, which is used unless a JAAS file has another."""
+    owners: ZnodeOwners | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -165,7 +167,7 @@ class FailoverSettings:
                 if other != node_id
             ),
             bind=bind,
-            zookeeper=_zookeeper(conf, own.rpc.host),
+            zookeeper=_zookeeper(conf, own),
             lease=lease_settings(conf, nameservice),
             lock_dir=_lock_dir(conf),
             fencing_methods=fencing_methods(conf),
@@ -234,7 +236,7 @@ def _election_yield_ms(conf: Configuration) -> int:
     return wait_ms
 
 
-def _zookeeper(conf: Configuration, host: str) -> ZooKeeperSettings | None:
+def _zookeeper(conf: Configuration, own: NameNodeAddresses) -> ZooKeeperSettings | None:
     quorum = zookeeper_quorum(conf, "ha.zookeeper.quorum")
     if quorum is None:
         return None
@@ -247,8 +249,9 @@ def _zookeeper(conf: Configuration, host: str) -> ZooKeeperSettings | None:
         auth=conf.get("ha.zookeeper.auth") or "",
         tls=_zookeeper_tls(conf),
         security=SecuritySettings.of_service(
-            conf, Role.NAMENODE.principal_key, Role.NAMENODE.keytab_key, host
+            conf, Role.NAMENODE.principal_key, Role.NAMENODE.keytab_key, own.rpc.host
         ),
+        owners=ZnodeOwners.of(conf, own.nameservice, own.node_id),
         **keyed_values(ZooKeeperSettings, conf),
     )
 

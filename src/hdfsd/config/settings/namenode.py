@@ -37,6 +37,7 @@ from hdfsd.config.nameservices import (
 from hdfsd.config.protection.block_tokens import BlockTokenSettings
 from hdfsd.config.protection.delegation_tokens import DelegationTokenSettings
 from hdfsd.config.protection.key_provider import KeyProviderSettings
+from hdfsd.config.protection.znode_owners import ZnodeOwners
 from hdfsd.config.proxy_providers import is_hedged
 from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.config.replicas.caching import CachingSettings
@@ -448,7 +449,9 @@ class NameNodeSettings:
             quorum=QuorumSettings.from_configuration(conf),
             has_short_client_timeout=_is_shortened(conf, "ipc.client.rpc-timeout.ms"),
             takeover_silence_ms=takeover_silence_ms(conf),
-            bookkeeper=BookKeeperSettings.from_configuration(conf),
+            bookkeeper=BookKeeperSettings.from_configuration(
+                conf, ZnodeOwners.of(conf, nameservice, node_id)
+            ),
             active_in_safemode=not conf.get_bool("dfs.ha.nn.not-become-active-in-safemode"),
             checkpoint=CheckpointSettings.from_configuration(conf),
             tail=TailSettings.from_configuration(conf),

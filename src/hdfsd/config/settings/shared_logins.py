@@ -8,8 +8,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from hdfsd.base.errors import NotBuilt
+from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.fields import uses_kerberos
 from hdfsd.config.protection.security import Keytab, keytab_of
 from hdfsd.config.protection.tls import KeyFile
 from hdfsd.config.settings.failover import zookeeper_quorum
@@ -66,9 +67,18 @@ class SharedLogins:
             own, quorum_key, auth_key = signer, f"{signer}connection.string", f"{signer}auth.type"
         elif shares_tokens:
             own, quorum_key, auth_key = tokens, f"{tokens}zkConnectionString", f"{tokens}zkAuthType"
-            conf.require(auth_key, "write sasl, or none if only trusted users can reach ZooKeeper")
         else:
             return None
+        # Hadoop's default for the signer, none, would let anybody sign the cookie of any user.
+        if shares_secret and conf.get(f"{own}kerberos.keytab"):
+            conf = conf.with_defaults({auth_key: "sasl"})
+        elif conf.source(auth_key) == "default" and (
+            not shares_secret or _checks_logins(conf, prefix)
+        ):
+            raise ConfigError(
+                f"{auth_key} is not set: write sasl, or none if only trusted users can reach"
+                " ZooKeeper"
+            )
         conf.require(quorum_key, "write the ZooKeeper servers as HOST:PORT,HOST:PORT,HOST:PORT")
         has_tls = conf.get_bool(f"{own}ssl.enabled", False)
         if has_tls:
@@ -101,6 +111,10 @@ def _shares_secret(conf: Configuration, key: str) -> bool:
     raise NotBuilt(
         f"{key}={name} ({conf.place(key)}) is not implemented: write file, random or zookeeper"
     )
+
+
+def _checks_logins(conf: Configuration, prefix: str) -> bool:
+    return uses_kerberos(conf) or (conf.get(f"{prefix}type") or "simple").lower() != "simple"
 
 
 def _keytab(conf: Configuration, own: str, auth_key: str) -> Keytab | None:

@@ -36,6 +36,7 @@ def coordination_of(settings: FailoverSettings) -> tuple[Coordination, str]:
             directory,
             session_timeout_ms=zookeeper.session_timeout_ms,
             acl=acl,
+            owners=zookeeper.owners,
             auth=parse_auth(resolved(_secret(settings, AUTH_KEY, zookeeper.auth))),
             retries_max=zookeeper.retries_max,
             tls=zookeeper_context(settings, zookeeper.tls),

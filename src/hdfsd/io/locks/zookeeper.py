@@ -26,17 +26,19 @@ from typing import NoReturn
 from kazoo import exceptions as zk
 from kazoo.client import KazooClient
 from kazoo.protocol.states import EventType, WatchedEvent
-from kazoo.security import ACL, Id
 
 from hdfsd.base.errors import HdfsdError, OutcomeUnknown, StorageError
 from hdfsd.base.ids import Address
 from hdfsd.config.nameservices import ZOOKEEPER_PORT
+from hdfsd.config.protection.znode_owners import ZnodeOwners
 from hdfsd.io.locks.zookeeper_copies import BREADCRUMB_NAME, LOCK_NAME, ElectionZnodes
+from hdfsd.io.zookeeper.closing import OwnedZnodes, acl_at, in_background, to_kazoo
 from hdfsd.io.zookeeper.format import format_znode
 from hdfsd.io.zookeeper.sasl import ZooKeeperLogin
 from hdfsd.io.zookeeper.session import call_in_loop, in_thread
 from hdfsd.ports.coordination import Breadcrumb, ElectionCopy, ElectionLost, LockView, SessionState
 from hdfsd.ports.znode_acl import Credential, ZnodeAclEntry
+from hdfsd.security.znode_access import is_closed
 
 __all__ = ["BREADCRUMB_NAME", "LOCK_NAME", "ZooKeeperCoordination"]
 
@@ -61,6 +63,7 @@ class ZooKeeperCoordination(ElectionZnodes):
         retries_max: int = 3,
         tls: ssl.SSLContext | None = None,
         login: ZooKeeperLogin | None = None,
+        owners: ZnodeOwners | None = None,
     ) -> None:
         """Creates the lock service. `quorum` is `host:port,host:port[/chroot]`, and `directory` is
         `<ha.zookeeper.parent-znode>/<nameservice>`."""
@@ -76,7 +79,10 @@ class ZooKeeperCoordination(ElectionZnodes):
             login=login,
         )
         self._directory = f"{self._root}{directory}"
-        self._acl = [ACL(entry.permissions, Id(entry.scheme, entry.identity)) for entry in acl]
+        self._acl = to_kazoo(acl)
+        if owners is not None:
+            site_acl = None if owners.site_acl is None else frozenset(acl)
+            self._owned = OwnedZnodes(self._directory, owners, login, site_acl)
         self._at_server = partial(
             ZooKeeperCoordination,
             directory=self._directory,
@@ -123,10 +129,23 @@ class ZooKeeperCoordination(ElectionZnodes):
 
     async def format(self, *, keep: bool = False) -> None:
         client = self._connected()
-        work = in_thread(
-            lambda: format_znode(client, self._directory, self._acl, keep=keep, root=self._root)
-        )
-        await self._translated(work, self._directory)
+
+        def work() -> None:
+            # An election that was open may have controllers that can't log in.
+            is_new = True
+            with suppress(zk.NoNodeError, zk.NoAuthError):
+                is_new = self._owned is not None and is_closed(acl_at(client, self._directory))
+            format_znode(client, self._directory, self._acl, keep=keep, root=self._root)
+            if self._owned is not None:
+                with suppress(zk.NoAuthError):  # `keep` has left an election of other owners.
+                    self._owned.update(client, is_new=is_new)
+
+        await self._translated(in_thread(work), self._directory)
+
+    def _update_acl(self) -> None:
+        """Follows each attempt to create a znode, whose ACL may have been outdated."""
+        if self._owned is not None and self._client is not None:
+            in_background(self._owned.update, self._client)
 
     async def copies(
         self, servers: Sequence[Address], timeout_ms: int
@@ -200,7 +219,8 @@ class ZooKeeperCoordination(ElectionZnodes):
         if not await self._compare_with_leader():
             await self._report_missing()
         try:
-            await self._ask("create_async", self._lock_path, data, acl=self._acl, ephemeral=True)
+            acl = self._own_acl
+            await self._ask("create_async", self._lock_path, data, acl=acl, ephemeral=True)
         except zk.NodeExistsError:
             # We may have created the lock ourselves, in an attempt whose reply was lost.
             view = await self.read_lock()
@@ -208,6 +228,8 @@ class ZooKeeperCoordination(ElectionZnodes):
         except zk.NoNodeError:
             self._compared = None
             await self._report_missing()
+        finally:
+            self._update_acl()
         return True
 
     @property
@@ -227,11 +249,12 @@ class ZooKeeperCoordination(ElectionZnodes):
         transaction = self._connected().transaction()
         transaction.set_data(self._breadcrumb_path, holder, crumb.version)
         transaction.delete(self._lock_path)
-        transaction.create(self._lock_path, data, acl=self._acl, ephemeral=True)
+        transaction.create(self._lock_path, data, acl=self._own_acl, ephemeral=True)
         try:
             await self._commit(transaction, self._lock_path, "d")
         except (zk.BadVersionError, zk.NoNodeError):
             return False
+        self._update_acl()
         return True
 
     async def rehearse(self) -> None:
@@ -271,7 +294,8 @@ class ZooKeeperCoordination(ElectionZnodes):
     async def write_breadcrumb(self, data: bytes, version: int | None) -> None:
         try:
             if version is None:
-                await self._ask("create_async", self._breadcrumb_path, data, acl=self._acl)
+                await self._ask("create_async", self._breadcrumb_path, data, acl=self._own_acl)
+                self._update_acl()
             else:
                 await self._ask("set_async", self._breadcrumb_path, data, version=version)
         except (zk.NodeExistsError, zk.BadVersionError, zk.NoNodeError) as error:

@@ -18,6 +18,7 @@ from kazoo.client import TransactionRequest
 from kazoo.security import ACL
 
 from hdfsd.base.errors import StorageError
+from hdfsd.io.zookeeper.closing import OwnedZnodes, to_kazoo
 from hdfsd.io.zookeeper.session import ZooKeeperSession, committed
 from hdfsd.ports.coordination import ElectionCopy
 
@@ -32,6 +33,12 @@ class ElectionZnodes(ZooKeeperSession):
 
     _directory: str
     _acl: Sequence[ACL]
+    _owned: OwnedZnodes | None = None
+
+    @property
+    def _own_acl(self) -> Sequence[ACL]:
+        """The ACL of the election's own znodes, which a secure site closes by default."""
+        return self._acl if self._owned is None else to_kazoo(self._owned.acl)
 
     @property
     def _lock_path(self) -> str:
@@ -80,10 +87,10 @@ class ElectionZnodes(ZooKeeperSession):
         for first in reversed(range(len(paths))):
             transaction = self._connected().transaction()
             for path in paths[first:]:
-                transaction.create(path, acl=self._acl)
+                transaction.create(path, acl=self._own_acl if path == paths[-1] else self._acl)
             self._add_removal(transaction, self._lock_path)
             self._add_removal(transaction, self._breadcrumb_path)
-            transaction.create(self._breadcrumb_path, breadcrumb, acl=self._acl)
+            transaction.create(self._breadcrumb_path, breadcrumb, acl=self._own_acl)
             with suppress(zk.NoNodeError):
                 with suppress(zk.NodeExistsError):
                     await self._commit(transaction, paths[first], "c")

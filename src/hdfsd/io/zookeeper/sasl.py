@@ -92,6 +92,11 @@ class ZooKeeperLogin:
             return self._credentials.user
         return login_of(self._credentials).principal
 
+    def require(self) -> None:
+        """Makes the login required, because a session without it could not use the znodes."""
+        self.is_required = True
+        self.servers_without_sasl.clear()
+
     def begin(self, host: str, ip: str) -> tuple[Mechanism, bytes]:
         """Returns a mechanism and its first token. This may wait for the KDC, and raises
         KerberosFailed or ConnectFailed."""

@@ -6,17 +6,22 @@ import asyncio
 import logging
 import ssl
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from functools import partial
 from typing import Any, TypeVar
 
 from kazoo import exceptions as zk
 from kazoo.client import KazooClient, TransactionRequest
-from kazoo.security import ACL, Id
+from kazoo.security import ACL
 
 from hdfsd.base.errors import ConnectFailed, LinkError, OutcomeUnknown, StorageError
+from hdfsd.io.zookeeper.closing import from_kazoo, in_background, to_kazoo
 from hdfsd.io.zookeeper.sasl import ZooKeeperLogin
 from hdfsd.io.zookeeper.session import ZooKeeperSession, committed, to_future
+from hdfsd.ports.coordination import SessionState
 from hdfsd.ports.znode_acl import ZnodeAclEntry
 from hdfsd.ports.znodes import Create, Replace, Step, Znode
+from hdfsd.security.znode_access import is_closed
 
 log = logging.getLogger(__name__)
 
@@ -43,15 +48,20 @@ class ZooKeeperZnodes(ZooKeeperSession):
         tls: ssl.SSLContext | None = None,
         acl: Sequence[ZnodeAclEntry] = (),
         advice: str = "",
+        inherits_acl: bool = False,
+        update_acl: Callable[[KazooClient], None] | None = None,
     ) -> None:
         """Creates a client whose calls wait at most `patience_ms` for an answer. New znodes get the
-        `acl`, or are open to all. `advice` replaces that about `ha.zookeeper.*` in refusals."""
+        `acl`, or with `inherits_acl` that of their parent, or are open to all. `update_acl` runs in
+        a thread for each connection. `advice` replaces that about `ha.zookeeper.*` in refusals."""
         super().__init__(
             quorum, session_timeout_ms=session_timeout_ms, kazoo_log=KAZOO_LOG, login=login, tls=tls
         )
         self._patience_ms = patience_ms
         self._opening = asyncio.Lock()
-        self._acl = [ACL(entry.permissions, Id(entry.scheme, entry.identity)) for entry in acl]
+        self._acl = to_kazoo(acl)
+        self._inherits_acl = inherits_acl
+        self._update_acl = update_acl
         self._advice = advice
 
     async def get(self, path: str) -> Znode | None:
@@ -63,7 +73,8 @@ class ZooKeeperZnodes(ZooKeeperSession):
 
     async def ensure(self, path: str) -> None:
         async def create() -> None:
-            answer = to_future(self._connected().ensure_path_async(path))
+            acl = await self._inherited(path)
+            answer = to_future(self._connected().ensure_path_async(path, acl))
             await self._translated(answer, path, "c")
 
         await self._repeated(create)
@@ -83,9 +94,15 @@ class ZooKeeperZnodes(ZooKeeperSession):
 
     async def commit(self, steps: Sequence[Step]) -> bool:
         await self._repeated(self._open)
+        acls = [
+            await self._repeated(partial(self._inherited, step.path))
+            if isinstance(step, Create)
+            else None
+            for step in steps
+        ]
         transaction = self._connected().transaction()
-        for step in steps:
-            _add(transaction, step)
+        for step, acl in zip(steps, acls, strict=True):
+            _add(transaction, step, acl)
         try:
             async with asyncio.timeout(self._patience_ms / 1000):
                 answer = asyncio.ensure_future(committed(transaction))
@@ -96,6 +113,14 @@ class ZooKeeperZnodes(ZooKeeperSession):
         except TimeoutError:
             raise OutcomeUnknown(self._silent()) from None
         return True
+
+    async def _inherited(self, path: str) -> list[ACL] | None:
+        """Returns the ACL of the nearest ancestor that exists if it is closed, or else None."""
+        while self._inherits_acl and (path := path.rpartition("/")[0]):
+            with suppress(zk.NoNodeError):
+                acl: list[ACL] = (await self._ask("get_acls_async", path))[0]
+                return acl if is_closed(from_kazoo(acl)) else None
+        return None
 
     def _new_client(self) -> KazooClient:
         client = super()._new_client()
@@ -116,7 +141,12 @@ class ZooKeeperZnodes(ZooKeeperSession):
     async def _open(self) -> None:
         async with self._opening:
             if self._client is None:
-                await self.open(lambda state: log.debug("ZooKeeper session: %s", state.value))
+                await self.open(self._on_session)
+
+    def _on_session(self, state: SessionState) -> None:
+        log.debug("ZooKeeper session: %s", state.value)
+        if state is SessionState.CONNECTED and self._update_acl is not None:
+            in_background(self._update_acl, self._connected())
 
     async def _latest(self, method: str, path: str) -> Any:
         """Reads a znode's latest state, or returns None if it does not exist. Our server may lag
@@ -157,9 +187,9 @@ class ZooKeeperZnodes(ZooKeeperSession):
         return f"no ZooKeeper of {self._quorum} answered in {self._patience_ms} ms"
 
 
-def _add(transaction: TransactionRequest, step: Step) -> None:
+def _add(transaction: TransactionRequest, step: Step, acl: list[ACL] | None) -> None:
     if isinstance(step, Create):
-        transaction.create(step.path, step.data)
+        transaction.create(step.path, step.data, acl)
     elif isinstance(step, Replace):
         transaction.set_data(step.path, step.data, version=step.version)
     else:

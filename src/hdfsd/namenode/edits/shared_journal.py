@@ -94,7 +94,10 @@ def open_ledgers(
     bookkeeper = settings.bookkeeper
     seal = Seal(bookkeeper.password)
     znodes = ports.znodes(
-        journal.quorum, session_ms=bookkeeper.session_ms, patience_ms=bookkeeper.lost_ms
+        journal.quorum,
+        session_ms=bookkeeper.session_ms,
+        patience_ms=bookkeeper.lost_ms,
+        owned=(journal.path, bookkeeper.owners) if bookkeeper.owners else None,
     )
     bookies = BookieClients(
         bookkeeper.ledgers_root,

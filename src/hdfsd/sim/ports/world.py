@@ -18,6 +18,7 @@ from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
 from hdfsd.base.errors import NotBuilt
+from hdfsd.config.protection.znode_owners import ZnodeOwners
 from hdfsd.config.sizes import Sizes
 from hdfsd.ports.znodes import Znodes
 from hdfsd.sim.drawn_sizes import describe, draw_sizes
@@ -71,7 +72,14 @@ class Process:
     def running(self) -> bool:
         return self.lane.alive
 
-    def znodes(self, quorum: str, *, session_ms: int, patience_ms: int) -> Znodes:
+    def znodes(
+        self,
+        quorum: str,
+        *,
+        session_ms: int,
+        patience_ms: int,
+        owned: tuple[str, ZnodeOwners] | None = None,
+    ) -> Znodes:
         """Raises NotBuilt, because no ZooKeeper is simulated. Elections use
         sim.ports.coordination."""
         raise NotBuilt(f"bookkeeper://{quorum}: the simulator has no ZooKeeper")

@@ -18,6 +18,10 @@ TOKENS = OF_KMS.tokens.removesuffix("enable")
         ({OF_KMS.secret: "zookeeper"}, "connection.string is not set"),
         ({OF_KMS.tokens: "true"}, "zkAuthType is not set"),
         (
+            {OF_KMS.secret: "zookeeper", "hadoop.security.authentication": "kerberos"},
+            "auth.type is not set",
+        ),
+        (
             {OF_KMS.tokens: "true", f"{TOKENS}zkConnectionString": "a", f"{TOKENS}zkAuthType": "x"},
             "write sasl or none",
         ),
@@ -26,6 +30,21 @@ TOKENS = OF_KMS.tokens.removesuffix("enable")
 def test_incomplete_settings_are_refused(keys: dict[str, str], message: str) -> None:
     with pytest.raises((ConfigError, NotBuilt), match=message):
         SharedLogins.of_service(Configuration.parse([], keys), OF_KMS)
+
+
+def test_a_keytab_turns_sasl_on() -> None:
+    own = {
+        "connection.string": "a",
+        "path": "/s",
+        "kerberos.keytab": "/k",
+        "kerberos.principal": "p",
+    }
+    keys = {f"{OF_KMS.secret}.zookeeper.{key}": text for key, text in own.items()}
+    found = SharedLogins.of_service(
+        Configuration.parse([], keys | {OF_KMS.secret: "zookeeper"}), OF_KMS
+    )
+    assert found is not None
+    assert found.keytab is not None
 
 
 def test_the_tokens_use_the_connection_of_the_signer() -> None:
