@@ -83,6 +83,30 @@ data:
       <property><name>hdfsd.write.second-replica.required</name><value>true</value></property>
     </configuration>
 ---
+# Clients reach only the NameNodes and DataNodes. Probes come from a pod's own node, which a policy
+# never blocks.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: daemons, namespace: hdfsd}
+spec:
+  podSelector:
+    matchExpressions: [{key: app, operator: In, values: [journalnode, namenode, datanode]}]
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 8020}, {port: 9870}, {port: 9864}, {port: 9866}, {port: 9867}]
+    - from:
+        - podSelector:
+            matchExpressions:
+              - {key: app, operator: In, values: [journalnode, namenode, datanode, admin]}
+    # Prometheus also reads the pages of the JournalNodes and the controllers.
+    - ports: [{port: 8480}, {port: 8018}]
+      from:
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: monitoring}
+        - namespaceSelector: {}
+          podSelector:
+            matchLabels: {app.kubernetes.io/name: prometheus}
+---
 apiVersion: v1
 kind: Service
 metadata: {name: journalnode, namespace: hdfsd}

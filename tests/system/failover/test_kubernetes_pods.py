@@ -17,6 +17,7 @@ import pytest
 
 from tests.support.real.commands import HDFSD, output_of
 from tests.support.real.lease_servers import KUBERNETES_BIN, Etcd, Kubernetes
+from tests.support.real.listeners import listeners
 from tests.support.real.processes import Process
 from tests.system.machines import Machines
 
@@ -37,9 +38,9 @@ class Pods:
         names = (f"{machines.hosts[pod]} {pod}.{pod[:-2]}.hdfsd.svc\n" for pod in PODS)
         (self.root / "hosts").write_text("127.0.0.1 localhost\n" + "".join(names))
         self.specs = {
-            role: self._get("statefulset", role)["spec"]["template"]["spec"] for role in COUNTS
+            role: self.get("statefulset", role)["spec"]["template"]["spec"] for role in COUNTS
         }
-        site = self._get("configmap", "site")["data"]
+        site = self.get("configmap", "site")["data"]
         for pod in PODS:
             (self.root / pod / "site").mkdir(parents=True)
             for name, text in site.items():
@@ -47,7 +48,7 @@ class Pods:
                 moved = moved.replace(">/etc/hadoop/", f">{self.root}/{pod}/site/")
                 (self.root / pod / "site" / name).write_text(moved)
 
-    def _get(self, kind: str, name: str) -> Any:
+    def get(self, kind: str, name: str) -> Any:
         return json.loads(self.api.control("get", kind, name, "-ojson"))
 
     def run(self, pod: str, name: str, *words: str) -> Process:
@@ -95,7 +96,7 @@ class Pods:
         return client.output()
 
     def holder(self) -> str:
-        return str(self._get("lease", "hdfsd-hdfsd")["spec"]["holderIdentity"].partition("_")[0])
+        return str(self.get("lease", "hdfsd-hdfsd")["spec"]["holderIdentity"].partition("_")[0])
 
 
 @pytest.fixture
@@ -115,6 +116,12 @@ def test_the_pods_form_a_cluster_that_survives_the_loss_of_its_active_pod(pods: 
         "three DataNodes", lambda: "Live datanodes (3)" in report(pods)
     )
     pods.dfs("-put", str(pods.root / "hosts"), "/hosts")
+    # The policy of the API server closes exactly the ports that no client needs.
+    rules = pods.get("networkpolicy", "daemons")["spec"]["ingress"]
+    for_all = {one["port"] for rule in rules if "from" not in rule for one in rule["ports"]}
+    names = (f"{role}-0.{one['name']}" for role in COUNTS for one in pods.specs[role]["containers"])
+    used = {port for name in names for _, port in listeners(pods.machines.processes[name].pid)}
+    assert (for_all - used, used - for_all) == (set(), {8018, 8019, 8480, 8485})
     active = pods.holder()
     pods.machines.processes.kill(f"{active}.zkfc", f"{active}.namenode")
     assert "namenode-0.namenode" in pods.dfs("-cat", "/hosts")
