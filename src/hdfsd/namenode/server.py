@@ -168,7 +168,7 @@ class NameNodeServer:
             mode=settings.directory_mode,
             sizes=settings.sizes,
             needs=Needs.of(settings),
-            missing_mount=self._files.missing_mount,
+            mounts=self._files.mounts,
         )
         self._copies = PeerCopies(
             settings, ports.http_client, lambda address: self._client(address, NAMENODE_PROTOCOL)
@@ -198,6 +198,7 @@ class NameNodeServer:
         rack_source = self._files.read_rack_source()
         has_journal = settings.journal is not None
         lock_usable(ports.disk, storage, has_journal=has_journal)
+        storage.record_mounts()
         storage.may_lose_directories = True
         await repair_directories(settings, ports, storage)
         await remove_leftovers(ports.disk, storage.all_dirs)

@@ -1,7 +1,8 @@
 """Adapter. Keeps a daemon from formatting the mount point of a disk that failed to mount.
 
-A disk is expected where /etc/fstab or an enabled mount unit says so, and where another volume has
-seen one. Only the mount point counts, so a new disk in the same place needs no further step.
+A disk is expected where /etc/fstab or an enabled mount unit says so, and where another volume or
+name directory has seen one. Only the mount point counts, so a new disk in the same place needs no
+further step.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from hdfsd.storage.upgrade_states import CURRENT
 log = logging.getLogger(__name__)
 MOUNTS, FSTAB, UNITS = "/proc/self/mounts", "/etc/fstab", "/etc/systemd/system/*/*.mount"
 RECORD = "hdfsd-mounts"
-"""The file in a volume that lists the mount points of the DataNode's other disks, one in a line."""
+"""The file in a volume or name directory with the mount points of the daemon's other disks."""
 
 
 def refuse_unmounted(path: str, volumes: Iterable[str] = ()) -> None:

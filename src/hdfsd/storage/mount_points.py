@@ -3,11 +3,22 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection
+from collections.abc import Callable, Collection
+from typing import NamedTuple
 
 NO_MOUNT = "hdfsd-no-mount"
 """The name of a file by which an operator accepts a directory without its former disk."""
 STOPPED = "emergency_ro"
+
+
+class Mounts(NamedTuple):
+    """Access to the mounts of a machine. By default, it has only one file system."""
+
+    missing: Callable[[str, Collection[str]], str] = lambda directory, others: ""
+    """A function that returns the mount point of an unused directory whose disk is missing, given
+    the daemon's other directories."""
+    record: Callable[[Collection[str]], None] = lambda directories: None
+    """A function that notes in each directory where the disks of the others are mounted."""
 
 
 def listed_in(table: str) -> set[str]:

@@ -13,6 +13,7 @@ from tests.support.real.commands import HDFSD
 from tests.support.real.deployments import SingleSite
 from tests.support.real.files import damage_in_place, edit_in_place
 from tests.support.real.loop_disks import LoopDisks
+from tests.support.real.processes import Process
 from tests.support.waiting import wait_for
 
 pytestmark = pytest.mark.system
@@ -178,3 +179,28 @@ def test_a_hanging_directory_is_left_and_restored(tmp_path: Path, loop_disks: Lo
             return "is used again" in (disk.path / "log").read_text()
 
         wait_for("the directory's return", is_restored)
+
+
+@pytest.mark.usefixtures("loop_devices")
+def test_a_bare_mount_point_is_no_new_disk(tmp_path: Path) -> None:
+    first, second = tmp_path / "first", tmp_path / "second"
+    second.mkdir()
+    with SingleSite(tmp_path, {"dfs.namenode.name.dir": f"{first},{second}"}) as site:
+
+        def start_with(mount: str) -> Process:
+            """Starts the NameNode in a mount namespace of its own, with or without a disk."""
+            script = f'{mount} && exec "$@"'
+            words = [*HDFSD, "--config", site.conf_dir, "namenode"]
+            return site.processes.start(
+                "namenode", ["unshare", "-m", "sh", "-c", script, "", *words]
+            )
+
+        site.must("namenode", "-format", "-force")
+        shutil.rmtree(second / "current")
+        new_disk = f"mount -t tmpfs disk {second}"
+        start_with(new_disk).wait_for_output("is used again")
+        site.processes["namenode"].kill()
+        assert start_with("true").wait() != 0
+        assert f"its disk is not mounted on {second}" in site.processes["namenode"].output()
+        start_with(new_disk).wait_for_port(site.ports["namenode"])
+        site.must("dfs", "-mkdir", "/healed")

@@ -63,7 +63,7 @@ def this_machine(conf: Configuration, limit_s: float) -> Machine:
     uid = _service_uid(conf)
     looks = {(daemon, path): partial(_directory, daemon, path, uid) for daemon, path in places}
     found = _in_time(looks, limit_s)
-    volumes = [path for daemon, path in found if daemon.startswith(DATANODE)]
+    volumes = [path for daemon, path in found if daemon.startswith((DATANODE, NAMENODE))]
     searches = {
         key: partial(missing_mount, one.path, volumes)
         for key, one in found.items()

@@ -14,7 +14,8 @@ from hdfsd.io.java_properties import java_properties
 from hdfsd.io.rack_files import read_rack_source
 from hdfsd.io.site import is_local_host
 from hdfsd.namenode.calls.operator_files import OperatorFiles
-from hdfsd.storage.expected_mounts import bare_mount_point
+from hdfsd.storage.expected_mounts import bare_mount_point, record_mounts
+from hdfsd.storage.mount_points import Mounts
 
 
 def operator_files(read_configuration: Callable[[], Configuration]) -> OperatorFiles:
@@ -27,7 +28,7 @@ def operator_files(read_configuration: Callable[[], Configuration]) -> OperatorF
         lambda: read_rack_source(read_configuration()),
         has_name=lambda ip: is_local_host(ip) or host_name(ip) != ip,
         in_thread=in_daemon_thread,
-        missing_mount=bare_mount_point,
+        mounts=Mounts(bare_mount_point, record_mounts),
     )
 
 

@@ -9,6 +9,7 @@ from hdfsd.base.errors import IOFault
 from hdfsd.blocks.host_lists import HostLists
 from hdfsd.blocks.topology.sources import RackSource
 from hdfsd.config.configuration import Configuration
+from hdfsd.storage.mount_points import Mounts
 
 
 def _no_directory(name: str, lines: Sequence[str]) -> None:
@@ -30,7 +31,6 @@ class OperatorFiles:
     has_name: Callable[[str], bool] = lambda ip: True
     """A function that returns whether an IP address is local or has a name in the hosts file or the
     DNS."""
-    missing_mount: Callable[[str], str] = lambda directory: ""
-    """A function that returns the mount point of an unused directory whose disk is missing."""
+    mounts: Mounts = Mounts()  # noqa: RUF009 (it is immutable)
     in_thread: Callable[[Callable[[], bool]], Awaitable[bool]] | None = None
     """A function that gives `has_name` a thread of its own, instead of one from the shared pool."""

@@ -125,6 +125,7 @@ class FailedDirectories:
         if storage.is_only_journal:
             await require_same_edits(disk, storage, returning=directory)
             await copy_starts(disk, storage, directory)
+        await disk.in_thread(directory, lambda: storage.record_mounts(directory))
         for_images, for_edits = storage.roles(directory)
         while True:
             # Files that are written during the copy are missing too.

@@ -39,6 +39,7 @@ from hdfsd.ports.disk import Disk, DiskLock
 from hdfsd.ports.forked_writer import SnapshotLost, SnapshotWriter, WrittenFile
 from hdfsd.storage.lineage import UNKNOWN, Lineage
 from hdfsd.storage.long_lists import select
+from hdfsd.storage.mount_points import Mounts, remedy
 from hdfsd.storage.name_version import (
     VERSION,
     in_current_layout,
@@ -115,14 +116,13 @@ class NameStorage:
         mode: int = DIRECTORY_MODE,
         sizes: Sizes = ORDINARY,
         needs: Needs | None = None,
-        missing_mount: Callable[[str], str] = lambda directory: "",
+        mounts: Mounts = Mounts(),  # noqa: B008 (it is immutable)
     ) -> None:
         """Keeps only the images that `check` accepts. If `check` is None, images are not
-        checked. `mode` is that of the directories that are created. `missing_mount` returns the
-        mount point of a directory's disk if that is not mounted."""
+        checked. `mode` is that of the directories that are created."""
         self._disk = disk
         self._needs = needs or Needs()
-        self._missing_mount = missing_mount
+        self._mounts = mounts
         self.mode = mode
         self._sizes = sizes
         self._check_received = check_received
@@ -208,16 +208,27 @@ class NameStorage:
             return
         if not any(map(self.is_formatted, self.all_dirs)):
             self.read_info()  # Its error says that the NameNode is not formatted.
-        point = self._missing_mount(absent[0])
-        cause = f"its disk is not mounted on {point}" if point else "it does not exist"
-        raise self.unusable(absent[0], cause)
+        raise self.unusable(absent[0], "it does not exist")
+
+    def _missing_mount(self, directory: str) -> str:
+        return self._mounts.missing(directory, self.all_dirs)
+
+    def record_mounts(self, *returning: str) -> None:
+        """Notes in each directory that is in use which of the others have a disk of their own, so
+        that a later start does not take a bare mount point for a new disk (P1)."""
+        self._mounts.record([*self.all_dirs, *returning])
 
     def unusable(self, directory: str, cause: str) -> StorageError:
         """Returns the error for a directory that must not be left out."""
+        cure = (
+            "mount or repair its disk. If it is new or lost for good, create it as an empty"
+            " directory"
+        )
+        if point := self._missing_mount(directory):
+            cause, cure = f"its disk is not mounted on {point}", remedy(directory, point)
         return StorageError(
             f"{directory} can't be used: {cause}. It may have newer edits than the other name"
-            " directories, so mount or repair its disk. If it is new or lost for good, create it as"
-            f" an empty directory, or take it out of {self.IMAGES_KEY} and {self.EDITS_KEY}"
+            f" directories, so {cure}, or take it out of {self.IMAGES_KEY} and {self.EDITS_KEY}"
         )
 
     def unlock(self) -> None:

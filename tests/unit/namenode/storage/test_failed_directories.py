@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from hdfsd.sim.ports.file_pages import File
+from hdfsd.storage.mount_points import Mounts
 from tests.support.fakes.single_namenode import SingleNameNode
 from tests.support.waiting import until
 
@@ -212,7 +213,7 @@ def test_one_request_restores_a_directory_that_the_open_segment_still_used() -> 
 def test_the_mount_point_of_a_missing_disk_is_not_filled() -> None:
     async def story(cluster: SingleNameNode) -> None:
         cluster.nn.platter.directory("/second").entries.clear()
-        storage(cluster)._missing_mount = lambda directory: "/second"
+        storage(cluster)._mounts = Mounts(lambda directory, others: "/second")
         await restored(cluster)
         assert storage(cluster).failed_dirs == {"/second": "its disk is not mounted on /second"}
         assert cluster.nn.platter.directory("/second").entries == {}
