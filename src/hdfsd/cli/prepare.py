@@ -147,6 +147,7 @@ def _directories(conf: Configuration, roles: Sequence[str]) -> Iterator[str]:
         # start would then take it for a new disk.
         has_edits = names.journal is None and any(os.path.exists(f"{d}/current") for d in own)
         yield from filter(os.path.exists, own) if has_edits else own
+        yield from filter(None, [names.audit.directory])
     if ZKFC in roles:
         failover = FailoverSettings.from_configuration(conf, is_local_host)
         if failover.used_lock_dir is not None:

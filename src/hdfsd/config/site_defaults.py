@@ -118,6 +118,10 @@ def differences_of_init(datanodes: int) -> Differences:
     """Returns the differences of a cluster from `hdfsd init`, which may have too few DataNodes for
     three replicas, or even for two."""
     return {
+        "fs.trash.interval": "1440",
+        "hdfs.audit.logger": "INFO,RFAAUDIT",
+        # The log then takes at most 1 GiB, because it may share its disk with the namespace.
+        "hdfs.audit.log.maxbackupindex": "3",
         "dfs.replication": str(datanodes) if datanodes < 3 else None,
         SECOND_REPLICA_KEY: "true" if datanodes > 1 else None,
     }

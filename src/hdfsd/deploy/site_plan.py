@@ -152,6 +152,7 @@ def settings_of(plan: SitePlan) -> dict[str, str]:
         "dfs.journalnode.edits.dir": f"{plan.storage}/journal",
         "dfs.namenode.name.dir": f"{plan.storage}/name",
         "dfs.datanode.data.dir": f"{plan.storage}/data",
+        "hdfsd.audit.log.dir": f"{plan.storage}/audit",
         EXCLUDE_KEY: f"{plan.conf_dir}/{EXCLUDE_FILE}",
         # Scripts may install only the site files, or leave them in another directory.
         **({} if EXCLUDE_KEY in plan.settings else {"hdfsd.hosts.exclude.optional": "true"}),

@@ -37,7 +37,14 @@ def test_init() -> None:
     sites = parsed(site_plan.site_files(planned))
     check(
         sites,
-        {"hdfsd.service.user": "hdfs", "hdfsd.hosts.exclude.optional": "true"},
+        {
+            "hdfsd.service.user": "hdfs",
+            "hdfsd.hosts.exclude.optional": "true",
+            "hdfsd.audit.log.dir": "/var/lib/hdfsd/audit",
+            "fs.trash.interval": "1440",
+            "hdfs.audit.logger": "INFO,RFAAUDIT",
+            "hdfs.audit.log.maxbackupindex": "3",
+        },
         "/etc/hdfsd/exclude",
     )
 

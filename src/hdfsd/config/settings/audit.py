@@ -26,6 +26,7 @@ BACKUPS_KEY = "hdfs.audit.log.maxbackupindex"
 class AuditSettings:
     logger: str = setting("hdfs.audit.logger")
     """The level and the appender, such as `INFO,RFAAUDIT`."""
+    directory: str | None = setting("hdfsd.audit.log.dir", unset=None)
     file_bytes_max: int
     backups_max: int = setting("hdfs.audit.log.maxbackupindex")
     classes: tuple[str, ...] = setting("dfs.namenode.audit.loggers")

@@ -87,7 +87,7 @@ def _apply_logger(settings: AuditSettings) -> set[str]:
 
 
 def _open_file(settings: AuditSettings) -> RotatingFile | None:
-    directory = namenode_properties(os.environ).get("hadoop.log.dir")
+    directory = namenode_properties(os.environ).get("hadoop.log.dir") or settings.directory
     if directory is None:
         log.warning("the audit log goes to this log, because HADOOP_LOG_DIR is not set")
         return None
