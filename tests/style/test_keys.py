@@ -49,8 +49,7 @@ def test_the_obeyed_keys_are_those_that_the_source_reads() -> None:
     }
     obeyed = {name for name, key in KEYS.items() if key.effect is Effect.OBEYED}
     guards = {name for name, key in KEYS.items() if key.effect is Effect.GUARD}
-    # The only exception: it occurs only in default values, as in ${hadoop.tmp.dir}/dfs/data.
-    assert obeyed - read == {"hadoop.tmp.dir"}, "marked as obeyed, and read nowhere"
+    assert obeyed - read == set(), "marked as obeyed, and read nowhere"
     assert (read & set(KEYS)) - obeyed - guards == set(), (
         "read, and not marked: write `obeyed`, a type and a note in its table, then make docs"
     )

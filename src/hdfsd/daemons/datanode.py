@@ -28,6 +28,7 @@ from hdfsd.datanode.replicas.dataset import ScanCounts
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch
 from hdfsd.datanode.server import DataNodeServer
 from hdfsd.datanode.volumes.store import Store
+from hdfsd.io.default_directories import refuse_two_defaults
 from hdfsd.io.http.spare_port import reclaimed
 from hdfsd.io.interface_names import host_of_interface
 from hdfsd.io.network import TcpNetwork
@@ -144,6 +145,7 @@ def _read_settings(conf: Configuration) -> DataNodeSettings:
 def main(arguments: Sequence[str]) -> int:
     """Runs `hdfsd datanode` and returns its exit code."""
     conf, rest = configuration_of(arguments, anywhere=True)
+    refuse_two_defaults(conf)
     option = rest[0].lower() if rest else DATANODE_REGULAR.name
     if option not in (DATANODE_REGULAR.name, DATANODE_ROLLBACK.name):
         raise ConfigError(f"datanode takes no argument {rest[0]!r}")

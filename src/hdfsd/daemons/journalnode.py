@@ -25,6 +25,7 @@ from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import service_manager
 from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings, usable
+from hdfsd.io.default_directories import refuse_two_defaults
 from hdfsd.io.files.direct_io import DiskOfLogs
 from hdfsd.io.process.malloc_tuning import return_large_blocks
 from hdfsd.io.process.process_figures import this_process
@@ -170,6 +171,7 @@ async def serve(
 def main(arguments: Sequence[str]) -> int:
     """Runs `hdfsd journalnode` and returns its exit code."""
     conf, rest = configuration_of(arguments, anywhere=True)
+    refuse_two_defaults(conf)
     ignore_words("journalnode", rest)
     check_settings(conf, Daemon.JOURNALNODE)
     keep_addresses(conf)

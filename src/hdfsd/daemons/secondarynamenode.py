@@ -22,6 +22,7 @@ from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import report_status
 from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings, usable
+from hdfsd.io.default_directories import refuse_two_defaults
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
 from hdfsd.io.process.malloc_tuning import return_large_blocks
 from hdfsd.io.process.process_figures import this_process
@@ -131,6 +132,7 @@ async def _checkpoint(settings: SecondarySettings, ports: RealPorts, options: Op
 def main(arguments: Sequence[str]) -> int:
     """Runs `hdfsd secondarynamenode` and returns its exit code."""
     conf, rest = configuration_of(arguments, anywhere=True)
+    refuse_two_defaults(conf)
     options = parse_options(rest)
     check_settings(conf, Daemon.SECONDARY)
     conf = usable(conf, lambda found: SecondarySettings.from_configuration(found, is_local_host))

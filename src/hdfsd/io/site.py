@@ -27,6 +27,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.loopback_site import loopback_defaults
 from hdfsd.config.nameservices import WILDCARDS
 from hdfsd.io import resolver
+from hdfsd.io.default_directories import lasting_defaults
 from hdfsd.io.java_addresses import LOOK_UPS_AT_ONCE
 from hdfsd.io.java_properties import java_properties, system_user
 from hdfsd.io.site_variables import site_variables, unused_variables
@@ -136,7 +137,7 @@ def read_configuration(
     if last is not None:
         texts += _file_and_variables(directory, last)
     conf = _parsed(texts, chosen, overrides)
-    conf = conf.with_defaults(loopback_defaults(conf))
+    conf = conf.with_defaults(loopback_defaults(conf) | lasting_defaults(conf))
     for key, entry in conf.set_keys():
         if key.lower().startswith(MOUNT_TABLES) and not key.startswith(MOUNT_TABLES):
             _warn_once(f"{key} ({entry.place}) has no effect: write {MOUNT_TABLES} in lower case")

@@ -12,7 +12,7 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.base.java_options import properties_in
 from hdfsd.config.checks.review import Daemon, review
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.keys import KEYS, Effect
+from hdfsd.config.keys import DEFAULTS, KEYS, Effect
 from hdfsd.config.protection.java_protections import effects_of, zookeeper_tls
 from hdfsd.doctor import failover_rules, settings_rules
 from hdfsd.doctor.collector import members
@@ -25,6 +25,7 @@ from hdfsd.migration.steps import Nameservice
 
 _OF_THE_START = (*settings_rules.OF_VALUES, failover_rules.fencing_unusable)
 _DAEMONS = (Daemon.NAMENODE, Daemon.DATANODE, Daemon.JOURNALNODE, Daemon.FAILOVER)
+_NAMES = "dfs.namenode.name.dir"
 _TAILING = "dfs.ha.tail-edits.in-progress"
 HADOOP_3_3_LAYOUT = -66
 
@@ -60,6 +61,11 @@ def different_settings(conf: Configuration, services: Sequence[Nameservice]) -> 
             )
     if conf.source(_TAILING) == "default" and any(one.journalnodes for one in services):
         texts.append(f"{_TAILING} is not set: hdfsd's standbys read the open segment")
+    if conf.source(_NAMES) == "default" and conf.get_raw(_NAMES) != DEFAULTS[_NAMES]:
+        texts.append(
+            f"{_NAMES} is not set: hdfsd uses {conf.get(_NAMES)}, where Hadoop does not look. Set"
+            " the directories of all daemons before you take the way out"
+        )
     return list(dict.fromkeys(texts))
 
 

@@ -179,7 +179,7 @@ def test_containers_that_are_configured_for_the_image_of_apache(
         namenode.start("hdfs", "namenode")
         namenode.wait_until_healthy()
         assert output_of(datanode.run("hdfs", "dfs", "-ls", "-C", "/")) == "/f\n"
-        version = namenode.run("cat", "/tmp/hadoop-hdfs/dfs/name/current/VERSION")
+        version = namenode.run("cat", "/data/.local/share/hdfsd/dfs/name/current/VERSION")
         assert "clusterID=CID-mine" in output_of(version)
 
 

@@ -45,6 +45,7 @@ from hdfsd.daemons.service_manager import report_status, service_manager
 from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings, usable
 from hdfsd.failover.calls import RpcClients
+from hdfsd.io.default_directories import refuse_two_defaults
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.io.process.audit_log import open_audit_log, with_audit_properties
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
@@ -309,6 +310,7 @@ def _refuse_more(words: Sequence[str]) -> None:
 def main(arguments: Sequence[str]) -> int:
     """Runs `hdfsd namenode` and returns its exit code."""
     conf, rest = configuration_of(arguments, anywhere=True)
+    refuse_two_defaults(conf)
 
     def rules() -> Mapping[str, ProxyUser]:
         """Reads the files again, because an administrator can have the rules refreshed."""
