@@ -68,7 +68,7 @@ def test_tailing_of_open_segments_endangers_a_rollback() -> None:
 
 
 def test_a_lasting_default_directory_is_named_for_the_way_out() -> None:
-    conf = settings()
+    conf = settings(dfs__namenode__name__dir=None)
     assert not any("name.dir" in text for text in assessment.different_settings(conf, []))
     lasting = conf.with_defaults({"dfs.namenode.name.dir": "/home/ann/name"})
     assert "hdfsd uses /home/ann/name" in assessment.different_settings(lasting, [])[-1]
