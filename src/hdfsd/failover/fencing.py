@@ -272,7 +272,13 @@ class Fencer:
         if doubt := await self._doubt_about_address(namenode):
             return False, f"the name service does not confirm the address, and {doubt}"
         session = await self._ports.ssh.connect(
-            SshTarget(namenode.for_servers.host, argument.port, argument.user),
+            # Other journals refuse the old NameNode even if an impostor has answered for it.
+            SshTarget(
+                namenode.for_servers.host,
+                argument.port,
+                argument.user,
+                checks_host_key=self._plan.shares_directory,
+            ),
             key_files=self._plan.ssh_key_files,
             deadline_ms=self._plan.ssh_connect_timeout_ms,
         )

@@ -1,16 +1,16 @@
 """Adapter. SSH with asyncssh (ports.ssh), which is imported only when fencing needs it.
 
-As in Hadoop, host keys are not checked: any machine that answers at the address of the old active
-may be asked to kill the process on its port. Neither an agent nor the user's ssh files are used.
+Of the user's ssh files, only known_hosts is read, and no agent is asked.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
+import os
 import socket
 from collections.abc import Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from typing import Any
 
 from hdfsd.base.errors import ConfigError, ConnectFailed, OutcomeUnknown
@@ -23,6 +23,8 @@ from hdfsd.transfer.hosts import family_of, place_of
 log = logging.getLogger(__name__)
 
 KEY_FILES_KEY = "dfs.ha.fencing.ssh.private-key-files"
+KNOWN_HOSTS = ("~/.ssh/known_hosts", "/etc/ssh/ssh_known_hosts")
+SSH_PORT = 22
 EXIT_CODE_NONE = -1
 CLOSE_S = 1.0
 _CHUNK_BYTES = 1 << 13
@@ -46,7 +48,7 @@ class RealSsh:
                     sock=await _connected(target),
                     username=user,
                     client_keys=keys,
-                    known_hosts=None,
+                    known_hosts=_known_keys(asyncssh, target) if target.checks_host_key else None,
                     agent_path=None,
                     config=None,
                     gss_host=None,
@@ -78,6 +80,17 @@ async def _connected(target: SshTarget) -> socket.socket:
                 unless_connected.pop_all()
                 return sock
     raise errors[0]
+
+
+def _known_keys(asyncssh: Any, target: SshTarget) -> Any:
+    """Returns the keys that known_hosts has for the machine, or None to accept any key."""
+    port = None if target.port == SSH_PORT else target.port
+    for path in map(os.path.expanduser, KNOWN_HOSTS):
+        with suppress(OSError, ValueError):
+            found = asyncssh.match_known_hosts(path, target.host, "", port)
+            if any(found[:2]):  # These are the host's own keys and those of its authorities.
+                return found
+    return None
 
 
 def _load_keys(asyncssh: Any, paths: Sequence[str]) -> list[Any]:

@@ -13,6 +13,8 @@ LOOKUP_TIMEOUT_S = 20.0
 client gets the reason."""
 EXPIRY_LIFETIMES = 10
 """An entry expires after this many lifetimes without a new answer (Groups.expireAfterWrite)."""
+UNKNOWN_GROUPS = "(further groups are unknown)"
+"""The last group of an incomplete answer. It is on every blacklist that names groups."""
 
 
 class LookupTooLong(OSError):

@@ -15,6 +15,8 @@ class SshTarget:
     port: int
     user: str
     """The login name; empty for the user of this process."""
+    checks_host_key: bool = False
+    """Whether the machine must have the key that ssh's known_hosts files list for it, if any."""
 
 
 class SshSession(Protocol):

@@ -299,3 +299,20 @@ def test_a_frozen_namenode_is_replaced_by_way_of_ssh(sshd: SshServer, tmp_path: 
         asked, by_ssh = fencing.values()
         assert asked.startswith("failed: ")
         assert by_ssh.startswith("done: the process that used the port was killed")
+
+
+def test_a_listed_host_must_have_its_key(
+    sshd: SshServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def connect(key: Path | None) -> None:
+        public = key and key.with_suffix(".pub").read_text()
+        (tmp_path / "known").write_text(f"[{HOST}]:{sshd.port} {public}" if key else "")
+        target = SshTarget(HOST, sshd.port, getpass.getuser(), checks_host_key=True)
+        own = [str(sshd.keys["friend"])]
+        await (await RealSsh().connect(target, key_files=own, deadline_ms=60_000)).close()
+
+    monkeypatch.setattr("hdfsd.io.ssh.KNOWN_HOSTS", (f"{tmp_path}/none", f"{tmp_path}/known"))
+    asyncio.run(connect(None))
+    asyncio.run(connect(sshd.root / "host"))
+    with pytest.raises(ConnectFailed, match="Host key is not trusted"):
+        asyncio.run(connect(sshd.keys["stranger"]))

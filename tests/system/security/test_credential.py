@@ -41,6 +41,7 @@ def test_daemons_read_what_it_stores(store: Path) -> None:
 def test_a_byte_order_mark_is_no_part_of_the_password(store: Path) -> None:
     assert credential(store, "create a", "\ufeffsesame\r\n")[0] == 0
     assert secret("a", "", {PROVIDERS_KEY: f"jceks://file{store}"}, {}) == "sesame"
+    assert [credential(store, f"check a -value {word}")[0] for word in ("sesame", "x")] == [0, 1]
 
 
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "latin-1"])

@@ -13,12 +13,16 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.base.errors import ConfigError
+from hdfsd.base.errors import AuthorizationFailed, ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.io import resolver
 from hdfsd.io.security.group_mapping import cached_groups, uncached_groups
 from hdfsd.io.security.ldap import SearchTooLong
-from hdfsd.ports.groups import Groups
+from hdfsd.ports.groups import UNKNOWN_GROUPS, Groups
+from hdfsd.rpc.access.service_policy import AccessList, service_rules
+from hdfsd.rpc.caller import Caller
+from hdfsd.web.kms.acls import Acls, Right
+from hdfsd.wire.services import CLIENT_PROTOCOL, QJOURNAL_PROTOCOL
 from tests.support.certificates import authority
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.directory import (
@@ -73,7 +77,8 @@ def test_groups_beyond_the_size_limit_come_in_pages(ldap: Directory) -> None:
 def test_a_server_that_limits_pages_gives_as_many_groups_as_it_can(
     ldap: Directory, caplog: pytest.LogCaptureFixture, account: str, count: int
 ) -> None:
-    assert len(groups_of(ldap.group_keys(searching_as(account)), "dave")) == count
+    found = groups_of(ldap.group_keys(searching_as(account)), "dave")
+    assert (len(found - {UNKNOWN_GROUPS}), UNKNOWN_GROUPS in found) == (count, count == 500)
     assert ("only a part" in caplog.text) == (count < MANY)
 
 
@@ -135,7 +140,20 @@ def test_a_failure_is_not_taken_for_a_user_without_groups(ldap: Directory) -> No
             ".provider.machine": f"{CLASSES}JniBasedUnixGroupsMapping",
         }
     )
-    assert groups_of(composite, "root") == ROOTS_GROUPS
+    incomplete = groups_of(composite, "root")
+    assert incomplete == ROOTS_GROUPS | {UNKNOWN_GROUPS}
+    # The directory might have named a group of a blacklist.
+    root, blacklist = Caller("root", None, "127.0.0.1"), AccessList.parse(" guests")
+    acls = Acls({"hadoop.kms.blacklist.GET": blacklist})
+    assert [acls.grants(right, root, incomplete) for right in (Right.GET, Right.CREATE)] == [
+        False,
+        True,
+    ]
+    blocked = {"security.service.authorization.default.acl.blocked": " guests"}
+    rules = service_rules(Configuration.parse([], blocked), lambda _: ())
+    rules[QJOURNAL_PROTOCOL].check(QJOURNAL_PROTOCOL, root, incomplete)
+    with pytest.raises(AuthorizationFailed):
+        rules[CLIENT_PROTOCOL].check(CLIENT_PROTOCOL, root, incomplete)
     with pytest.raises(OSError, match="refused"):
         groups_of(composite, "nobody-at-all")
 

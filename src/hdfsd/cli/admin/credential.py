@@ -157,14 +157,13 @@ def _list(store: CredentialStore, alias: str, options: Options) -> int:
 
 
 def _check(store: CredentialStore, alias: str, options: Options) -> int:
-    """As in Hadoop, only the output says whether the password matches."""
     print(f"Checking aliases for CredentialProvider: {store.uri}")
     given, stored = _password(options, twice=False), store.password(alias)
     matches = stored is not None and hmac.compare_digest(
         stored.encode(), given.encode("utf-8", "surrogateescape")
     )
     print(f"Password match {'success' if matches else 'failed'} for {alias}.")
-    return 0
+    return 0 if matches else 1
 
 
 _COMMANDS: Mapping[str, Callable[[CredentialStore, str, Options], int]] = {

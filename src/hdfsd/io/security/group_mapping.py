@@ -11,7 +11,7 @@ from hdfsd.config.protection.groups import GroupMapping, Kind, asks_only_machine
 from hdfsd.io.clock import RealClock
 from hdfsd.io.security.group_cache import CachedGroups
 from hdfsd.io.security.groups import LOOKUPS_MAX, UnixGroups, groups_for, parse_overrides
-from hdfsd.ports.groups import Groups
+from hdfsd.ports.groups import UNKNOWN_GROUPS, Groups
 
 log = logging.getLogger(__name__)
 
@@ -44,6 +44,7 @@ class CompositeGroups:
             if not found:
                 raise failure
             log.warning("the groups of %s may be incomplete: %s", user, failure)
+            found[UNKNOWN_GROUPS] = None
         return tuple(found)
 
 

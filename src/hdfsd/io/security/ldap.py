@@ -55,6 +55,8 @@ class Session:
         self._connection = connection
         self._server = server
         self._search_s = math.ceil(search_ms / 1000)
+        self.was_cut = False
+        """Whether the server's size limit has cut an answer."""
 
     def search(self, base: str, wanted: str, attributes: Sequence[str]) -> list[Entry]:
         """Returns the matching entries below `base`. Referrals are not followed."""
@@ -77,6 +79,7 @@ class Session:
             if len(parts) == 2:
                 break  # The limit holds with and without pages.
         log.warning("%s has returned only a part of the entries in %r", self._server, base)
+        self.was_cut = True
         return max(parts, key=len)
 
     def _pages(

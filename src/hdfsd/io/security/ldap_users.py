@@ -21,6 +21,7 @@ from hdfsd.io.security.ldap import (
     Session,
 )
 from hdfsd.io.security.lookups import Lookups
+from hdfsd.ports.groups import UNKNOWN_GROUPS
 from hdfsd.security.directory.group_search import groups_of
 from hdfsd.security.directory.ldap_text import first_part
 
@@ -69,6 +70,7 @@ class LdapGroups:
                     servers[server % len(servers)], name, password, settings.search_ms
                 ) as session:
                     groups = groups_of(user, settings.search, session.search)
+                    groups += (UNKNOWN_GROUPS,) * session.was_cut
             except LdapFailed as error:
                 reasons[str(error)] = None
                 self._note_failure(error, server, account)

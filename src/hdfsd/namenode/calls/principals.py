@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from hdfsd.base.errors import IOFault, RetriableError
 from hdfsd.namespace.checks.permission import Principal
 from hdfsd.ports.clock import Clock
-from hdfsd.ports.groups import LOOKUP_TIMEOUT_S, Groups, LookupTooLong
+from hdfsd.ports.groups import LOOKUP_TIMEOUT_S, UNKNOWN_GROUPS, Groups, LookupTooLong
 from hdfsd.rpc.access.group_cache import GroupCache
 from hdfsd.rpc.connection import Caller
 
@@ -88,7 +88,7 @@ class Principals:
         """Returns the groups in the user database now, the primary one first. Raises IOFault."""
         try:
             async with asyncio.timeout(LOOKUP_TIMEOUT_S):
-                return await self._groups.of(user)
+                return tuple(one for one in await self._groups.of(user) if one != UNKNOWN_GROUPS)
         except OSError as error:  # This includes TimeoutError.
             reason = str(error) or f"no answer within {LOOKUP_TIMEOUT_S:g} s"
             raise IOFault(f"The groups of {user} can't be looked up: {reason}") from error

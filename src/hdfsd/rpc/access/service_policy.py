@@ -12,6 +12,7 @@ from types import MappingProxyType
 
 from hdfsd.base.errors import AuthorizationFailed
 from hdfsd.config.configuration import Configuration
+from hdfsd.ports.groups import UNKNOWN_GROUPS
 from hdfsd.rpc.access.protocol_principals import refusal
 from hdfsd.rpc.connection import Caller
 from hdfsd.security.machine_list import MachineList, parse_machines
@@ -71,6 +72,10 @@ class AccessList:
             or (caller.real_user is not None and f"~{caller.real_user}" in self.users)
         )
 
+    def may_include(self, caller: Caller, groups: Collection[str]) -> bool:
+        """Decides for a blacklist, which also includes a caller whose groups are incomplete."""
+        return self.includes(caller, groups) or (bool(self.groups) and UNKNOWN_GROUPS in groups)
+
 
 @dataclass(frozen=True, slots=True)
 class ServiceRule:
@@ -87,7 +92,10 @@ class ServiceRule:
 
     def check(self, protocol: str, caller: Caller, groups: Collection[str]) -> None:
         """Raises AuthorizationFailed with Hadoop's text if the rule excludes the caller."""
-        if not self.allowed.includes(caller, groups) or self.blocked.includes(caller, groups):
+        # An outage of the directory must not block the daemons, whose users are usually local.
+        is_of_clients = protocol in (services.CLIENT_PROTOCOL, services.CLIENT_DATANODE_PROTOCOL)
+        is_blocked = self.blocked.may_include if is_of_clients else self.blocked.includes
+        if not self.allowed.includes(caller, groups) or is_blocked(caller, groups):
             raise refusal(caller, protocol, "denied by configured ACL")
         address = caller.address
         if not self.machines.includes(address) or self.blocked_machines.includes(address):

@@ -69,7 +69,7 @@ class Acls:
 
     def grants(self, right: Right, caller: Caller, groups: Collection[str]) -> bool:
         allowed, blocked = self.lists.get(ALLOWED + right), self.lists.get(BLOCKED + right)
-        if blocked is not None and blocked.includes(caller, groups):
+        if blocked is not None and blocked.may_include(caller, groups):
             return False
         return allowed is None or allowed.includes(caller, groups)
 

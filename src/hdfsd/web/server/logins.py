@@ -78,6 +78,8 @@ class PasswordLogins:
                 return self._challenge("log in with your name and password")
             await self._check(account)
             user = self._user_of(account.name)
+            if self._settings.domain:
+                self._check_spelling(account.name, user)
         except RemoteFault as error:
             log.warning("%s could not log in over HTTP: %s", request.peer, error.message)
             if request.headers.get("user-agent", "").startswith("Mozilla/"):
@@ -98,6 +100,14 @@ class PasswordLogins:
         async with asyncio.timeout(CHECK_TIMEOUT_S):
             if not await self._accepts(account.bind_name, account.password):
                 raise AccessControl(f"The directory has refused the password of {account.name!a}")
+
+    def _check_spelling(self, name: str, user: str) -> None:
+        """Refuses capitals that would give an account another user than its name in lower case.
+        The directory ignores them, but ACLs and blacklists do not."""
+        account, at, domain = name.partition("@")
+        plain = account.lower() + at + (domain.lower() if "@" in user else domain)
+        if user != self._user_of(plain):
+            raise AccessControl(f"Log in as {plain!a}, in lower case")
 
     def _user_of(self, name: str) -> str:
         """Returns the user of an account. Raises RemoteFault."""

@@ -67,8 +67,13 @@ def test_no_spelling_escapes_the_rule_of_the_domain(mode: dict[str, Any]) -> Non
 
 def test_a_rule_for_another_domain_leaves_the_own_one_alone() -> None:
     rule = TO_LOWER.replace("x.com", "y.com")
-    users = [log_in(f"{name}:right", plain_rules=rule).user for name in ("A", "A@y.com")]
-    assert users == ["A", "a"]
+    users = [log_in(f"{name}:right", plain_rules=rule).user for name in ("a", "A@y.com")]
+    assert users == ["a", "a"]
+
+
+@pytest.mark.parametrize("name", ["BOB", "Bob@x.com", "bob@Y.com"])
+def test_capitals_give_an_account_no_second_user(name: str) -> None:
+    assert log_in(f"{name}:right").status == 403
 
 
 def test_a_cookie_outlasts_an_outage_but_counts_only_for_its_user() -> None:
