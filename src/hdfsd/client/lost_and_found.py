@@ -2,7 +2,7 @@
 
 The target is a directory with the path of the file. Each file in it, 0, 1 …, has the data of blocks
 that follow one another; there is a gap before the next one. The damaged file stays where it is.
-The remains of an encrypted file are its ciphertext, so that no plain text leaves its zone.
+The remains of an encrypted file go to lost+found in its zone, which no plain text may leave.
 Source: NamenodeFsck.copyBlocksToLostFound.
 """
 
@@ -15,13 +15,13 @@ from collections.abc import Iterator
 from hdfsd.base.errors import FileNotFound, HdfsdError, IOFault
 from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.datanodes import DataNodes
-from hdfsd.client.encrypted_files import VERSIONS, CipherOf, writer_of
+from hdfsd.client.encrypted_files import VERSIONS, CipherOf, FileCipher, writer_of
 from hdfsd.client.encryption_keys import NameNode
 from hdfsd.client.file_reader import WHOLE, BlockReader
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.striped.group_reader import GroupReader
 from hdfsd.erasure.layout import Layout, layout_of
-from hdfsd.wire.messages import acl, client_namenode, hdfs
+from hdfsd.wire.messages import acl, client_namenode, encryption, hdfs
 
 log = logging.getLogger(__name__)
 
@@ -41,7 +41,7 @@ class LostAndFound:
         cipher_of: CipherOf | None = None,
     ) -> None:
         """Prepares copies. `block_size`, `replication` and `umask` apply to the new files. Without
-        `cipher_of`, the NameNode refuses them if /lost+found is in an encryption zone."""
+        `cipher_of`, no file of an encryption zone can be read or written."""
         self._namenode = namenode
         self._datanodes = datanodes
         self._block_size = block_size
@@ -52,28 +52,36 @@ class LostAndFound:
     def save(self, path: str) -> None:
         """Copies a file, unless that was done before. Raises HdfsdError if the directory can't be
         created, or if a block can't be copied that a DataNode has."""
-        self._make_root()
         status = self._status(path)
         if status is None:
             raise FileNotFound(f"File does not exist: {path}")
-        target = f"{LOST_AND_FOUND}{path}"
+        zone, cipher = "", None
+        if status.HasField("fileEncryptionInfo"):
+            if self._cipher_of is None:
+                raise IOFault(f"{path} is encrypted, and no KMS is configured")
+            cipher = self._cipher_of(status.fileEncryptionInfo)
+            found = self._namenode("getEZForPath", encryption.GetEZForPathRequestProto(src=path))
+            zone = found.zone.path.rstrip("/")
+        self._make_root(zone + LOST_AND_FOUND)
+        target = zone + LOST_AND_FOUND + path.removeprefix(zone)
         if self._status(target) is not None:
             log.warning("%s is not copied to %s, which exists already", path, target)
             return
-        self._make_directory(target, status.permission.perm)
+        # The file's own mode may allow more than the directories above it did.
+        self._make_directory(target, status.permission.perm & 0o700)
         request = client_namenode.GetBlockLocationsRequestProto(src=path, offset=0, length=ALL)
         located = self._namenode("getBlockLocations", request).locations
-        failed = self._copy(path, located, target)
+        failed = self._copy(path, located, target, cipher)
         if failed:
             raise IOFault(f"{path}: {failed} of {len(located.blocks)} blocks can't be copied")
         log.info("copied the remains of the corrupted file %s to %s", path, target)
 
-    def _make_root(self) -> None:
-        status = self._status(LOST_AND_FOUND)
+    def _make_root(self, root: str) -> None:
+        status = self._status(root)
         if status is None:
-            self._make_directory(LOST_AND_FOUND, 0o777 & ~self._umask)
+            self._make_directory(root, 0o777 & ~self._umask)
         elif status.fileType != hdfs.HdfsFileStatusProto.IS_DIR:
-            raise IOFault(f"Cannot use {LOST_AND_FOUND} : a regular file with this name exists.")
+            raise IOFault(f"Cannot use {root} : a regular file with this name exists.")
 
     def _status(self, path: str) -> hdfs.HdfsFileStatusProto | None:
         answer = self._namenode("getFileInfo", client_namenode.GetFileInfoRequestProto(src=path))
@@ -85,7 +93,9 @@ class LostAndFound:
         if not self._namenode("mkdirs", request).result:
             raise IOFault(f"failed to create directory {path}")
 
-    def _copy(self, path: str, located: hdfs.LocatedBlocksProto, target: str) -> int:
+    def _copy(
+        self, path: str, located: hdfs.LocatedBlocksProto, target: str, cipher: FileCipher | None
+    ) -> int:
         """Copies the readable blocks, and returns the number of blocks that could not be read."""
         layout = layout_of(located.ecPolicy) if located.HasField("ecPolicy") else None
         waiting, number, failed = deque(located.blocks), 0, 0
@@ -95,8 +105,10 @@ class LostAndFound:
                 continue
             with self._create(f"{target}/{number}") as writer:
                 while waiting and not _is_missing(layout, waiting[0]):
+                    block = waiting.popleft()
                     try:
-                        for chunk in self._read(path, layout, waiting.popleft()):
+                        chunks = self._read(path, layout, block)
+                        for chunk in cipher.decrypted(chunks, block.offset) if cipher else chunks:
                             writer.write(chunk)
                     except HdfsdError as error:
                         log.error("%s: %s", path, error)

@@ -151,14 +151,15 @@ def test_a_user_without_the_key_reads_and_writes_nothing(cluster: MiniCluster, f
 
 
 @pytest.mark.soak
-def test_fsck_saves_ciphertext(cluster: MiniCluster, fs: Any) -> None:
+def test_fsck_saves_readable_remains_inside_the_zone(cluster: MiniCluster, fs: Any) -> None:
     fs.pipe_file("/z/damaged", DATA)
-    stored = fs.cat_file("/.reserved/raw/z/damaged")
     cluster[cluster.ids("datanode")[0]].corrupt_replica("/z/damaged", block=1)
     with pytest.raises(OSError, match="Could not obtain block"):
         fs.cat_file("/z/damaged")
-    cluster.run("fsck", "/z/damaged", "-move")
-    assert fs.cat_file("/lost+found/z/damaged/0") == stored[:BLOCK_BYTES]
+    cluster.run("fsck", "/z/damaged", "-move", "-delete")
+    assert fs.cat_file("/z/lost+found/damaged/0") == DATA[:BLOCK_BYTES]
+    assert fs.cat_file("/z/lost+found/damaged/1") == DATA[2 * BLOCK_BYTES :]
+    assert fs.cat_file("/.reserved/raw/z/lost+found/damaged/0") != DATA[:BLOCK_BYTES]
 
 
 def test_the_metric_counts_zones(cluster: MiniCluster) -> None:
