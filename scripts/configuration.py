@@ -17,8 +17,8 @@ hdfsd reads Hadoop's own files: `core-site.xml` and `hdfs-site.xml` in `--config
 `$HADOOP_CONF_DIR`, with Hadoop's keys, defaults, `final`, `${…}` and suffixes such as
 `.NAMESERVICE.NAMENODE`. `-D key=value` on the command line overrides them.
 `hdfsd httpfs` reads `httpfs-site.xml` after them, and `hdfsd kms` reads `kms-site.xml`.
-`hdfsd getconf -confKey KEY` prints the value in effect; `/conf` on a daemon's web address shows all
-of them, and the file each came from.
+`hdfsd getconf -confKey KEY` prints the value in effect; `/conf` on a daemon's web address shows
+those of this page except secrets, and the file each came from.
 
 `${NAME}` stands for another key, and `${env.NAME:-default}` for an environment variable. The Java
 properties `user.home` and `user.dir`, and those that `-D` sets in `$HADOOP_OPTS`, work too. A path
