@@ -10,11 +10,13 @@ import hashlib
 import os
 import posixpath
 from contextlib import suppress
-from functools import cache
+from functools import cache, lru_cache
+from pathlib import Path
 
 from hdfsd.base.errors import AccessControl, HdfsdError, IOFault, ParentNotDirectory, RemoteFault
 from hdfsd.base.paths import RESERVED_INODES, RESERVED_RAW, SNAPSHOT_DIRECTORY
 from hdfsd.copying.handles import ClusterHandle, HdfsHandle, LocalHandle, ShellHandle, plain_file
+from hdfsd.copying.mounts import Mount, mounts_in, origin_of
 from hdfsd.copying.overlap import APART, IDENTICAL, Likeness, Overlap, Sighting, compare, splits
 from hdfsd.copying.places import Place, is_foreign
 from hdfsd.copying.tally import reason_of
@@ -36,7 +38,7 @@ class Aliases:
     OSError."""
 
     def __init__(self, target: Place, job: str, *, dry_run: bool = False) -> None:
-        self._target, self._is_dry = real_place(target), dry_run
+        self._target, self._job, self._is_dry = real_place(target), job, dry_run
         above = (self._target.at(path) for path, _ in splits(self._target.path))
         self._directory = next(filter(_is_directory, above), self._target)
         """The target, or the nearest existing directory above it."""
@@ -59,10 +61,21 @@ class Aliases:
                 for above, way in splits(place.path):
                     if (way or is_directory) and self._is_alias(place.at(above)):
                         return Overlap(holds_target=not way, source_at=way)
+            if way := self._way_behind_mount(real if is_directory else real.parent):
+                return Overlap(source_at=way if is_directory else f"{way}/{real.name}")
         if is_directory:
-            ways = (way for _, way in splits(self._directory.path))
+            paths = filter(None, (self._directory.path, _origin(self._directory)))
+            ways = (way for path in paths for _, way in splits(path))
             return Overlap(holds_target=any(self._is_alias(real / way) for way in ways))
         return IDENTICAL if target.parent == self._directory and self._is_target(real) else APART
+
+    def _way_behind_mount(self, directory: Place) -> str:
+        """Returns the path within the target of a directory that a mount shows elsewhere, or ""."""
+        for _, way in splits(_origin(directory) or "/"):
+            if way and _is_directory(inside := self._target / way):
+                if Aliases(inside, self._job, dry_run=self._is_dry)._is_alias(directory):
+                    return way
+        return ""
 
     def _is_target(self, file: Place) -> bool:
         likeness = _likeness(self._target, file)
@@ -149,6 +162,21 @@ def real_place(place: Place) -> Place:
         names[:0] = [one.name for one in entries if one.file_id == inode]
         inode = parent.file_id
     return place.at(posixpath.join("/", *names)) if parent else place
+
+
+def local_mounts() -> list[Mount]:
+    with suppress(OSError):  # Only Linux has this table.
+        return _parsed_mounts(Path("/proc/self/mountinfo").read_bytes())
+    return []
+
+
+@lru_cache(1)
+def _parsed_mounts(table: bytes) -> list[Mount]:
+    return mounts_in(os.fsdecode(table))
+
+
+def _origin(place: Place) -> str | None:
+    return origin_of(place.path, local_mounts()) if place.root == LOCAL else None
 
 
 def _is_in_snapshot(place: Place) -> bool:

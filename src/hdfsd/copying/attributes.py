@@ -3,16 +3,27 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from hdfsd.base.errors import FileNotFound, HdfsdError
 from hdfsd.base.paths import ZONE_XATTR
 from hdfsd.base.snapshot_policy import POLICY_XATTR
+from hdfsd.client.access import first_mode
+from hdfsd.client.acl_texts import AclEntry
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.xattr_texts import xattr_name
-from hdfsd.copying.handles import ClusterHandle, Handle, HdfsHandle, ShellHandle, plain_file
+from hdfsd.copying.handles import (
+    ClusterHandle,
+    Handle,
+    HdfsHandle,
+    LocalHandle,
+    ShellHandle,
+    plain_file,
+)
 from hdfsd.copying.rules import Kept, Rules, attributes_to_set
-from hdfsd.fs.filesystem_types import FileStatus
+from hdfsd.fs.filesystem_types import FileStatus, FileSystem
+from hdfsd.fs.replaced_files import files_of
 from hdfsd.fs.zones import plain_zone
 from hdfsd.wire.messages import erasure_coding, xattr
 
@@ -40,15 +51,52 @@ class HandleAttributes:
             self._kept |= {Kept.MODE}
         self._lacks_xattrs = self._is_raw or Kept.XATTRS in self._kept
 
+    @cached_property
+    def _wanted(self) -> FileStatus:
+        """The source's status, with the mode that its copy gets. Without the ACL, the same bits
+        could admit more users."""
+        source, status = self._source, self._status
+        # The status of a local file does not show its ACL.
+        may_have_acl = status.has_acl or isinstance(source, LocalHandle)
+        if may_have_acl and Kept.MODE in self._kept and Kept.ACL not in self._kept:
+            assert isinstance(source, ShellHandle), "no other handle has a mode"
+            if (entry := files_of(source.filesystem).entry(source.path)) is None:
+                raise FileNotFound(f"File does not exist: {source.path}")
+            return replace(status, mode=entry.access.plain_mode(), has_acl=False)
+        return status
+
     def first_mode(self) -> int:
-        """Returns the mode of an unfinished copy, which shows others no more than its source."""
-        widest = 0o777 if self._status.is_directory else 0o666
-        return self._status.mode | widest & 0o700 if Kept.MODE in self._kept else widest
+        """Returns the mode of an unfinished copy, which shows others no more than its source, with
+        whatever group and default ACL it is created."""
+        status = self._wanted
+        if Kept.MODE not in self._kept:
+            return 0o777 if status.is_directory else 0o666
+        return first_mode(status.mode, has_acl=status.has_acl, is_directory=status.is_directory)
+
+    def restrict(self, present: FileStatus) -> FileStatus:
+        """Takes from an existing target the rights that `apply` will take from it. This must
+        precede new content. Returns the target's new status."""
+        if Kept.MODE not in self._kept:
+            return present
+        due = attributes_to_set(self._kept, self._wanted, present)
+        changes_users = Kept.GROUP in due or (Kept.ACL in due and self._acl_to_set(present))
+        allowed = self.first_mode() if changes_users else self._wanted.mode
+        if surplus := present.mode & ~allowed & 0o077:
+            self._files().set_mode(self._target.path, present.mode & ~surplus)
+        return replace(present, mode=present.mode & ~surplus)
+
+    def set_first_group(self) -> None:
+        """Gives an empty file its group, if no `first_mode` hides it from that of its directory.
+        WebHDFS creates a file only when its data arrives."""
+        is_open_to_group = Kept.GROUP in self._kept and Kept.MODE not in self._kept
+        if is_open_to_group and isinstance(self._target, HdfsHandle | LocalHandle):
+            self._files().set_owner(self._target.path, None, self._status.group)
 
     def new_file(self) -> NewFile:
         """Returns the attributes that only the creation of a file can set."""
         status, kept = self._status, self._kept
         new = plain_file(self._umask, self.first_mode(), syncs_blocks=self._rules.syncs_blocks)
+        new = replace(new, keeps_access=Kept.MODE not in kept)
         if Kept.REPLICATION in kept and not status.erasure_coding:
             new = replace(new, replication=status.replication)
         if Kept.BLOCK_SIZE in kept or Kept.CHECKSUM_TYPE in kept:
@@ -78,19 +126,25 @@ class HandleAttributes:
         if self._lacks_xattrs:
             self._copy_xattrs()
         if self._kept:
-            self._set(self._kept, present or self._present())
+            present = present or self._present()
+            if Kept.GROUP in self._kept and present.group != self._status.group:
+                present = self.restrict(present)  # The new group must not get the old one's rights.
+            self._set(self._kept, self._wanted, present)
 
     def impose(self) -> None:
         """Sets the attributes without a look at the target, as Hadoop's shell does. Raises
         HdfsdError for an attribute that the target can't store."""
-        self._set(self._rules.kept, None)
+        self._set(self._rules.kept, self._status, None)
         for one in xattrs_of(self._source).values() if Kept.XATTRS in self._rules.kept else ():
             if one.namespace != xattr.XAttrProto.RAW:
                 _in_cluster(self._target).attributes.set_xattr(self._target.path, one)
 
-    def _set(self, kept: frozenset[Kept], present: FileStatus | None) -> None:
+    def _files(self) -> FileSystem:
         assert isinstance(self._target, ShellHandle), "no other handle supports attributes"
-        files, path, status = self._target.filesystem, self._target.path, self._status
+        return self._target.filesystem
+
+    def _set(self, kept: frozenset[Kept], status: FileStatus, present: FileStatus | None) -> None:
+        files, path = self._files(), self._target.path
         due = attributes_to_set(kept, status, present)
         if Kept.REPLICATION in due:
             files.set_replication(path, status.replication)
@@ -101,24 +155,27 @@ class HandleAttributes:
         group = status.group if Kept.GROUP in due else None
         if owner or group:
             files.set_owner(path, owner, group)
+        # The ACL comes before the mode, which would give rights to inherited entries.
+        if Kept.ACL in due and (entries := self._acl_to_set(present)):
+            attributes = _in_cluster(self._target).attributes
+            if present and present.is_directory:
+                # An ACL without default entries would leave the old ones in place.
+                attributes.remove_default_acl(path)
+            attributes.set_acl(path, entries)
         if Kept.MODE in due:
             files.set_mode(path, status.mode)
-        if Kept.ACL in due:
-            self._copy_acl(present)
 
     def _present(self) -> FileStatus:
         if (present := self._target.status()) is None:
             raise FileNotFound(f"File does not exist: {self._target.path}")
         return present
 
-    def _copy_acl(self, present: FileStatus | None) -> None:
+    def _acl_to_set(self, present: FileStatus | None) -> list[AclEntry]:
+        """Returns the source's ACL, or nothing if the target has the same entries."""
         source, target = _in_cluster(self._source), _in_cluster(self._target)
         wanted = source.attributes.acl(source.path, self._status.mode)
-        if present is None or wanted != target.attributes.acl(target.path, self._status.mode):
-            if present and present.is_directory:
-                # An ACL without default entries would leave the old ones in place.
-                target.attributes.remove_default_acl(target.path)
-            target.attributes.set_acl(target.path, wanted)
+        is_set = present and wanted == target.attributes.acl(target.path, self._status.mode)
+        return [] if is_set else wanted
 
     def _copy_xattrs(self) -> None:
         target = _in_cluster(self._target)

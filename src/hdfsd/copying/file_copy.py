@@ -17,12 +17,12 @@ import google_crc32c
 
 from hdfsd.base.errors import HdfsdError, IOFault, LinkError
 from hdfsd.base.paths import SNAPSHOT_DIRECTORY
-from hdfsd.copying.aliases import is_linked
+from hdfsd.copying.aliases import is_linked, stored
 from hdfsd.copying.attributes import Attributes
 from hdfsd.copying.handles import LocalHandle
 from hdfsd.copying.places import Place, is_foreign
 from hdfsd.copying.replacement import prefetched, write_copy
-from hdfsd.copying.rules import Action, Rules
+from hdfsd.copying.rules import Action, Kept, Rules
 from hdfsd.copying.tally import Stopped, Tally, reading, reason_of
 from hdfsd.datanode.transfer.limits import Throttle
 from hdfsd.fs.filesystem_types import FileStatus
@@ -49,13 +49,14 @@ class FileCopier:
         action = Action.COPY if present is None else self._choose(source, status, target, present)
         self._tally.check()
         if not self._rules.dry_run:
-            if action is Action.APPEND and not self._append(source, status, target):
-                action = Action.COPY
+            attributes = Attributes(self._rules, source, status, target)
+            if present is not None and action is Action.APPEND:
+                attributes.restrict(present)
+                action = action if self._append(source, status, target) else Action.COPY
             if action is Action.COPY:
                 self._copy_with_retries(source, status, target, present)
             else:
-                unchanged = present if action is Action.SKIP else None
-                Attributes(self._rules, source, status, target).apply(unchanged)
+                attributes.apply(present if action is Action.SKIP else None)
         if present is not None and action is not Action.COPY:
             self._tally.add_bytes(skipped=present.length)
         self._tally.add(action.name, source, str(target))
@@ -120,17 +121,22 @@ class FileCopier:
     ) -> None:
         if is_checksum_file(target.name) and isinstance(target.handle, LocalHandle):
             log.warning("%r counts as a checksum file: a write of its file deletes it", str(target))
-        in_place = self._rules.writes_in_place(present, is_atomic=target.handle.writes_atomically)
         for _ in range(ATTEMPTS - 1):
             try:
-                return self._copy(source, status, target, in_place)
+                return self._copy(source, status, target, present)
             except IOFault as error:
                 log.info("copying %s again: %s", source, reason_of(error))
-        return self._copy(source, status, target, in_place)
+        return self._copy(source, status, target, present)
 
-    def _copy(self, source: Place, status: FileStatus, target: Place, in_place: bool) -> None:
+    def _copy(
+        self, source: Place, status: FileStatus, target: Place, present: FileStatus | None
+    ) -> None:
+        # Unlike fsspec's `local`, a local handle can keep the access of the file that it replaces.
+        rules, final = self._rules, stored(target).handle
+        in_place = rules.writes_in_place(present, is_atomic=final.writes_atomically)
         written = target if in_place else target.parent / f"{self._prefix}{secrets.token_hex(8)}"
-        attributes, handle = Attributes(self._rules, source, status, written), written.handle
+        attributes = Attributes(rules, source, status, written)
+        handle = final if in_place else stored(written).handle
         with reading():
             new = attributes.new_file()
 
@@ -141,9 +147,20 @@ class FileCopier:
                 self._tally.check_replacement(target)
 
         self._crc, self._length, handle.expected_length = 0, 0, status.length
-        chunks, final = self._chunks(source, status), handle if in_place else target.handle
-        chunks = prefetched(chunks) if in_place else chunks
-        write_copy(chunks, new, handle, final, finish=finish, is_tidied_later=not in_place)
+        chunks = self._chunks(source, status)
+        write_copy(
+            prefetched(chunks) if in_place else chunks,
+            new,
+            handle,
+            final,
+            begin=attributes.set_first_group,
+            finish=finish,
+            is_tidied_later=not in_place,
+            exists=present is not None,
+        )
+        if present is not None and new.keeps_access and rules.kept & {Kept.OWNER, Kept.GROUP}:
+            # The old file has passed on its owner and group along with its mode.
+            Attributes(rules, source, status, target).apply()
 
     def _chunks(self, source: Place, status: FileStatus) -> Iterator[bytes]:
         """Yields the rest of the source, and adds it to the expected checksum and length."""

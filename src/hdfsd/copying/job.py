@@ -132,9 +132,13 @@ class Job:
             directory = target.at(directory.path)
         if is_within(directory.path, target.path):
             raise Refused(f"Work path {work} must not be within the target {target}")
-        unfinished = directory / f"._WIP_{self._name}"
+        top = directory / f"._WIP_{self._name}"
         sources = self._checked_sources(None)
-        sources.check_target(unfinished, self._name, deletes=True)
+        sources.check_target(top, self._name, deletes=True)
+        # The directories above the target may hide the copy, and those of a work path do not.
+        unfinished = top if work is None else top / "copy"
+        if unfinished != top and not self._rules.dry_run:
+            top.handle.make_directory(0o700)
         # The sources may have changed since an interrupted run, so its files are compared.
         rules = replace(self._rules, update=True)
         is_continued = unfinished.status() is not None
@@ -142,6 +146,8 @@ class Job:
         if not self._tally.failure and not rules.dry_run:
             target.parent.handle.make_directory()
             unfinished.handle.move(target.handle)
+            if unfinished != top:
+                top.handle.delete()
 
     def _checked_sources(self, present: FileStatus | None) -> Sources:
         sources = Sources(self._rules, self._sources, present)
@@ -218,10 +224,12 @@ class Job:
         unreported = self._unreported(changes, directory, start, end)
         changes = replace(changes, modified=changes.modified | unreported)
         with TreeCopy(target.clients, rules, self._tally, self._name) as copy:
-            replay = Replay(copy, changes, source, target)
+            replay = Replay(copy, changes, source, target, with_top=False)
             if self._rules.dry_run:
                 replay.describe()
                 return
+            if self._request.updates_root:
+                Attributes(rules, source, status, target).restrict(_existing(target))
             if not is_filling:
                 _touch(detaching)
                 replay.detach()
@@ -229,7 +237,7 @@ class Job:
             replay.attach()
             if is_filling:
                 replay.tidy()
-            replay.fill(with_top=False)
+            replay.fill()
         if not self._tally.failure:
             filling.handle.delete()
             if self._request.updates_root:

@@ -8,7 +8,8 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 
 from hdfsd.copying import refusals
-from hdfsd.copying.aliases import LOCAL, Aliases, stored, visible_status
+from hdfsd.copying.aliases import LOCAL, Aliases, local_mounts, stored, visible_status
+from hdfsd.copying.mounts import points_below
 from hdfsd.copying.places import Place, readable_entries
 from hdfsd.copying.rules import Rules
 from hdfsd.fs.filesystem_types import FileStatus
@@ -71,6 +72,10 @@ class Sources:
         read: dict[Place, FileStatus | None] = dict(self._given)
         read |= {top / way: None for top in read for way in _mount_points(top)}
         written = ["", *_mount_points(target)]
+        excludes = self._rules.excludes
+        mounted = [top / way for top in read for way in _local_mount_points(top)]
+        read |= dict.fromkeys(place for place in mounted if not excludes(str(place)))
+        written += (path for path in _local_mount_points(target) if deletes or self._at(path))
         local_read = [place for place in read if stored(place).root == LOCAL]
         local_written = [path for path in written if stored(target / path).root == LOCAL]
         for top in local_read if local_written else ():
@@ -119,6 +124,10 @@ def _mount_points(top: Place) -> list[str]:
         assert isinstance(view, ViewFileSystem)
         return [posixpath.relpath(path, top.path) for path in view.entrances_below(top.path)]
     return []
+
+
+def _local_mount_points(top: Place) -> list[str]:
+    return points_below(_real_path(top), local_mounts()) if stored(top).root == LOCAL else []
 
 
 def _real_path(place: Place) -> str:

@@ -43,6 +43,8 @@ class Entry:
     parent: Entry | None = None
     gets_attributes: bool = True
     is_created: bool = False
+    find: Lookup | None = None
+    """The function that finds the target's entries, while a prepared directory is walked."""
     unfinished: int = 1
     """The number of unfinished children, plus one until the entry's own work is done."""
 
@@ -122,26 +124,36 @@ class TreeCopy:
     def _enter(self, directory: Entry, skipped: Container[Place]) -> Iterator[Entry]:
         """Creates the copy of a directory, and yields its children. As in Hadoop, an excluded
         directory is searched too, and is created only for a child that is not excluded."""
-        is_walked, is_excluded = False, self.rules.excludes(str(directory.source))
-        directory.gets_attributes &= not is_excluded
+        is_walked = False
         with self.searching(directory.source):
-            find = None if is_excluded else self._prepare(directory)
+            if not self.rules.excludes(str(directory.source)):
+                self._provide(directory)
             for status in self._children(directory.source):
                 source, target = directory.source / status.name, directory.target / status.name
-                is_wanted = not self.rules.excludes(str(source))
+                if is_wanted := not self.rules.excludes(str(source)):
+                    self._provide(directory)
                 if source in skipped or not (is_wanted or status.is_directory):
                     continue
-                if find is None and is_wanted:
-                    directory.present = directory.target.status()
-                    find = self._prepare(directory)
-                present = find(status.name) if find else None
+                present = directory.find(status.name) if directory.find else None
                 child = Entry(source, status, target, present, directory)
                 with self._counting:
                     directory.unfinished += 1
                 yield child
             is_walked = True
-        directory.gets_attributes &= is_walked
+        directory.gets_attributes &= is_walked and directory.find is not None
+        directory.find = None
         self._finish(directory)
+
+    def _provide(self, directory: Entry | None) -> None:
+        """Prepares a directory and the excluded ones above it, unless that has been done."""
+        waiting = []
+        while directory is not None and directory.find is None:
+            waiting.append(directory)
+            directory = directory.parent
+        for entry in reversed(waiting):
+            if self.rules.excludes(str(entry.source)):
+                entry.present = entry.target.status()
+            entry.find = self._prepare(entry)
 
     def _children(self, source: Place) -> Iterator[FileStatus]:
         return _source_entries(source)
@@ -152,9 +164,11 @@ class TreeCopy:
         if not self.rules.dry_run:
             attributes = self._attributes(directory)
             if directory.present is None:
-                mode = attributes.first_mode() if directory.gets_attributes else 0o777
-                directory.target.handle.make_directory(mode)
+                # A top that gets no attributes keeps this mode, and so hides a private tree.
+                directory.target.handle.make_directory(attributes.first_mode())
                 directory.is_created = True
+            elif directory.gets_attributes:
+                attributes.restrict(directory.present)
             if directory.gets_attributes or directory.source.is_raw:
                 attributes.prepare_directory()
         if directory.present is None:

@@ -18,7 +18,7 @@ from functools import partial
 from hdfsd.copying.attributes import xattrs_of
 from hdfsd.copying.changes import Changes
 from hdfsd.copying.places import Place, status_at
-from hdfsd.copying.replay import parked_name
+from hdfsd.copying.replay import parked_name, parking_name
 from hdfsd.copying.tree_copy import temporary_prefix
 from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.mirror.comparison import have_same_rights, have_same_status, unplanned_removals
@@ -55,7 +55,8 @@ class Audit:
         parked = {parked_name(self.job, old) for old in self.plan.moves}
         for path, status in touched_entries(self.target, self.found):
             is_temporary = status.name.startswith(temporary_prefix(self.job))
-            is_moved = path in self.plan.destinations or status.name in parked
+            is_parked = status.name in parked or parking_name(self.job) in path.split("/")
+            is_moved = is_parked or path in self.plan.destinations
             is_modified = path in self.found.modified
             if is_temporary or (status.is_directory if is_modified else is_moved):
                 continue

@@ -137,9 +137,11 @@ class GrowingCopier(FileCopier):
             present = target.hdfs.status(target.path)
         assert present is not None
         self._tally.check()
+        attributes = Attributes(self._rules, source, status, target)
         if grows := newest.status.length > present.length:
+            attributes.restrict(present)
             self._extend(newest, target, present.length)
-        Attributes(self._rules, source, status, target).apply(None if grows else present)
+        attributes.apply(None if grows else present)
         if is_kept:
             self._tally.add(APPEND if grows else SKIP, source, str(target))
 

@@ -46,19 +46,31 @@ class ZoneKeys:
             in_source = _decrypted(source, key)
         except KmsUnreachable:
             in_source = NoKey.UNTOLD
-        if loses_access(in_source, in_target):
+        is_untold = NoKey.UNTOLD in (in_source, in_target)
+        if loses_access(in_source, in_target) or (is_untold and self._has_namesake(key, source)):
             raise IOFault(
                 f"the KMS of {self._target.root} lacks the source's key {key.version_name}, so"
                 f" {self._target / path} would be unreadable. Give it the source's key store, and"
                 " the mirror goes on"
             )
-        if NoKey.UNTOLD in (in_source, in_target):
+        if is_untold:
             log.warning(
                 "the key %s was not compared between the sites, because a KMS does not decrypt for"
                 " this user. Let the owner of %s read that file once",
                 one_line(key.version_name),
                 one_line(str(self._target / path)),
             )
+
+    def _has_namesake(self, key: EncryptedKey, source: Place) -> bool:
+        """Returns whether the two sites have each created a key with this name. A copy of the key
+        store would have the same time of creation."""
+        with suppress(RemoteFault):
+            theirs, ours = (
+                side.hdfs.ask_kms(lambda kms: kms.metadata(key.name))
+                for side in (source, self._target)
+            )
+            return theirs is not None and ours is not None and theirs.created_ms != ours.created_ms
+        return False
 
 
 def _keys(plan: Changes, source: Place) -> Iterator[tuple[str, EncryptedKey]]:

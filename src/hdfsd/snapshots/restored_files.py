@@ -140,7 +140,9 @@ class FileRestorer(FileCopier):
             self._tally.add(SKIP, target)
         self._tally.add_bytes(skipped=present.length)
 
-    def _copy(self, source: Place, status: FileStatus, target: Place, in_place: bool) -> None:
+    def _copy(
+        self, source: Place, status: FileStatus, target: Place, present: FileStatus | None
+    ) -> None:
         # The group and the ACL come later, so only a file that everybody may read starts as such.
         is_public = status.mode & 0o044 == 0o044 and not status.has_acl
         mode = status.mode & 0o777 | 0o600 if is_public else 0o600

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import random
 import re
+import shlex
 import subprocess
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -22,7 +23,7 @@ from hdfsd.copying.rules import Rules
 from hdfsd.copying.tally import Tally
 from hdfsd.testing import Cluster
 from tests.support.real.commands import HDFSD, run_hdfsd
-from tests.support.real.mounts import mounted
+from tests.support.real.mounts import mounted, shell
 from tests.support.real.processes import Process
 from tests.support.real.trees import change_at_random, contents, described, put, root_of
 
@@ -159,7 +160,28 @@ def test_a_mount_is_another_address(
     with mounted(hdfs_cluster.env, str(top), tmp_path / "top"):
         assert "itself" in run(f"distcp -overwrite -direct file://{tmp_path}/top/src @/src", 255)
         assert "the source" in run(f"distcp -update -delete @/src file://{tmp_path}/top", 255)
+    with mounted(hdfs_cluster.env, f"{top}/src/sub", tmp_path / "sub"):
+        assert "the source" in run(f"distcp -update -delete file://{tmp_path}/sub @/src", 255)
+        assert "itself" in run(f"distcp -update -delete @/src file://{tmp_path}/sub", 255)
     assert contents(top / "src") == FILES
+
+
+@pytest.mark.usefixtures("network_namespaces")
+@pytest.mark.parametrize(
+    ("point", "line", "code"),
+    [
+        ("bound", "-update -delete @/bound @/tree", 255),
+        ("bound", "-update -delete @/tree @/bound", 255),
+        ("other/bound", "-update -delete @/tree @/other", 255),
+        ("other/bound", "-update -delete @/other @/tree", 255),
+        ("other/bound", "-update @/tree @/other", 0),
+    ],
+)
+def test_a_bind_mount_is_another_address(tmp_path: Path, point: str, line: str, code: int) -> None:
+    script = f"""mkdir -p tree/sub {point}; echo kept >tree/sub/file; mount --bind tree/sub {point}
+        {shlex.join(map(str, HDFSD))} distcp {line.replace("@", f"file://{tmp_path}")} >log 2>&1
+        echo $?; ls tree/sub"""
+    assert shell(f"unshare -m sh -c {shlex.quote(script)}", tmp_path) == f"{code}\nfile\n"
 
 
 def test_a_damaged_copy_never_gets_its_name(top: Place, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -51,6 +51,10 @@ def test_a_round_waits_until_the_target_has_the_key() -> None:
         must(east, "crypto -createZone -keyName k -path /data/zone")
         east.fs.pipe("/data/zone/a", b"secret")
         assert "lacks the source's key k@0" in once(1)
+        usual = acls.read_text()
+        set_acls(strict := usual.replace("</configuration>", f"{BLACKLIST}</configuration>"))
+        assert "lacks the source's key k@0" in once(1)
+        set_acls(usual)
         copy_keys()
         assert "k@0" not in once(0)
 
@@ -61,8 +65,7 @@ def test_a_round_waits_until_the_target_has_the_key() -> None:
         assert b"k@1" in run_hdfsd("mirror", "status", target, env=west.env).stdout
         assert must(west, "dfs -cat /data/zone/a") == "secret"
 
-        usual = acls.read_text()
-        set_acls(usual.replace("</configuration>", f"{BLACKLIST}</configuration>"))
+        set_acls(strict)
         assert "lacks the source's key k@1" in once(1)
         copy_keys()
         assert "k@1 was not compared" in once(0)

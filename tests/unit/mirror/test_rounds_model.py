@@ -18,11 +18,13 @@ import pytest
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 
-from hdfsd.base.errors import RemoteFault
+from hdfsd.base.errors import LinkError, RemoteFault
 from hdfsd.client.new_file import NewFile
 from hdfsd.copying.places import Place
-from hdfsd.mirror import growing, pairing, way_back
+from hdfsd.copying.replay import Replay
+from hdfsd.mirror import growing, pairing
 from hdfsd.mirror.growing import GrowingFiles
+from hdfsd.mirror.records import Records
 from hdfsd.mirror.rounds import Rounds
 from hdfsd.mirror.service import Service
 from hdfsd.mirror.state import NeedsOperator
@@ -185,7 +187,6 @@ BUGS: dict[str, tuple[object, str, object, str, str]] = {
         "write_meanwhile",
         "missing",
     ),
-    "discards flushed bytes": (way_back, "_is_kept", lambda *_: True, "lose_source", "lost bytes"),
 }
 
 
@@ -197,3 +198,51 @@ def test_the_model_finds_a_planted_bug(monkeypatch: pytest.MonkeyPatch, bug: str
     monkeypatch.setattr(owner, name, member)
     with pytest.raises(AssertionError, match=complaint):
         search(300, None, st.tuples(st.just(kind), CUTS, CUTS).map(lambda step: [step]))
+
+
+@pytest.mark.parametrize("captures", ["true", "false"])
+@pytest.mark.parametrize("is_closed", [True, False])
+def test_the_way_back_names_bytes_that_were_never_mirrored(captures: str, is_closed: bool) -> None:
+    """Both sides add as many bytes to the file, and its time stays the same."""
+    with memory_clusters({CAPTURE: captures}) as world:
+        sites = Sites(world, random.Random(0))
+        east: Any = sites.source.hdfs.create("/s/log", NewFile(1, 0o644, 0o644))
+        east.write(b"both ")
+        sites.once()
+        east.write(b"east")
+        if is_closed:
+            east.complete()
+        pairing.promote(sites.target, print)
+        sites.target.hdfs.reopen("/t/log").write(b"west")
+        sites.reverse()
+        with pytest.raises(NeedsOperator, match="--discard-changes"):
+            sites.once()
+        sites.once(discards=True)
+        (kept,) = (name for name in snapshots_of(sites.target) if name.startswith("discarded"))
+        assert contents(sites.target.in_snapshot(kept)) == {"log": b"both east"}
+        assert contents(sites.target) == {"log": b"both west"}
+
+
+def test_a_round_of_the_last_release_is_continued(monkeypatch: pytest.MonkeyPatch) -> None:
+    """It has parked a directory at the top, and has listed its open files without their ids."""
+
+    def save_paths(records: Records, snapshot: str, files: dict[str, int]) -> None:
+        records._write(f"open-in-{snapshot}", sorted(files))
+
+    def stop(replay: Replay) -> None:
+        raise LinkError("killed")
+
+    with memory_clusters() as world:
+        sites = Sites(world, random.Random(0))
+        put(sites.source, {"old/f": b"moved"})
+        sites.source.hdfs.create("/s/log", NewFile(1, 0o644, 0o644)).write(b"flushed")
+        with monkeypatch.context() as patch:
+            patch.setattr(Records, "save_open_files", save_paths)
+            sites.once()
+            sites.source.hdfs.move("/s/old", "/s/new")
+            patch.setattr(Replay, "_parking", lambda self, place: self._target)
+            patch.setattr(Replay, "attach", stop)
+            with pytest.raises(LinkError):
+                sites.once()
+        sites.once()
+        assert contents(sites.target) == {"new/f": b"moved", "log": b"flushed"}

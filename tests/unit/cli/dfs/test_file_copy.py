@@ -100,7 +100,7 @@ def test_acls_and_extended_attributes_are_kept(monkeypatch: pytest.MonkeyPatch) 
         calls.asked.clear()
         keep_attributes(*items, {Attribute.ACL, Attribute.XATTRS})
     asked = dict(calls.asked)
-    assert list(asked) == ["setPermission", "getAclStatus", "setAcl", "getXAttrs", "setXAttr"]
+    assert list(asked) == ["getAclStatus", "setAcl", "setPermission", "getXAttrs", "setXAttr"]
     assert asked["setPermission"] == client_namenode.SetPermissionRequestProto(
         src="/d/f", permission=acl.FsPermissionProto(perm=0o640)
     )
