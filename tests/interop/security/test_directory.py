@@ -6,6 +6,7 @@ import asyncio
 import base64
 import http.client
 import os
+import re
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -167,6 +168,7 @@ def test_each_changes_the_others_credential_store(
     ]
     expected = theirs(commands)
     assert expected.count("match success") == 2
-    assert ours(commands) == expected
+    # Hadoop's `check` exits with 0 also if the password differs.
+    assert ours(commands) == re.sub(r"(match failed.*\nexit) 0", r"\1 1", expected)
     assert "exit 0" in ours(["delete theirs -f"])
     assert theirs(["list"]) == ours(["list"])

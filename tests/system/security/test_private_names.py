@@ -6,6 +6,7 @@ import json
 import subprocess
 from collections.abc import Iterator
 from contextlib import closing
+from typing import Any
 
 import pytest
 
@@ -75,6 +76,20 @@ def test_an_administrator_sees_the_names(web: Web) -> None:
     assert b"windowLenMs" not in web.send(active, "GET", "/jmx", {}).body
     assert "withheld" not in web.send(active, "GET", "/verdict", web.cookie(active, "hdfs")).json
     assert web.send(active, "GET", "/verdict", {}).json["withheld"]
+
+
+def test_a_browser_is_offered_a_login(web: Web, browser: Any) -> None:
+    active = web.active
+    url = f"https://localhost:{web.ports[active]}"
+    with browser.new_context(ignore_https_errors=True) as context:
+        page = context.new_page()
+        page.goto(f"{url}/dfshealth.html#tab-snapshot")
+        link = page.locator("#snapshots").get_by_role("link", name="Log in")
+        assert link.get_attribute("href") == "?login=true#tab-snapshot"
+        name, _, value = web.cookie(active, "hdfs")["Cookie"].partition("=")
+        context.add_cookies([{"name": name, "value": value, "url": url}])
+        link.click()
+        page.get_by_text("before-acme").wait_for()
 
 
 def test_the_doctor_of_an_ordinary_user_reads_the_pages(web: Web) -> None:
