@@ -16,6 +16,7 @@ import tracemalloc
 import uuid
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -157,6 +158,46 @@ def test_odd_characters_are_part_of_a_name(fs: HdfsdFileSystem, top: str) -> Non
     fs.mv(f"{top}/a[1]", f"{top}/b[1]")
     fs.rm([f"{top}/*", f"{top}/b[1]"])
     assert set(names) - set(fs.find(top)) == {f"{top}/*", f"{top}/a[1]"}
+
+
+@pytest.mark.parametrize("target", ["new", "new/", "there", "there/"])
+@pytest.mark.parametrize("source", ["d[1]/f[1]", "d[1]/g", "d[1]", "d[1]/", "d[1]/*", "d[1]/f*"])
+def test_an_existing_name_is_copied_like_any_other(
+    fs: HdfsdFileSystem, top: str, tmp_path: Path, source: str, target: str
+) -> None:
+    def copies(one: str) -> list[dict[str, bytes]]:
+        """Copies in each direction, with `one` in the place of `[1]` in all names."""
+        found, local = [], fsspec.filesystem("file", auto_mkdir=True)
+        here, there = f"{tmp_path}/{len(one)}", f"{top}/{len(one)}"
+        for system, root in ((local, here), (fs, there)):
+            for name in (f"d{one}/f{one}", f"d{one}/g", f"d{one}/f1", "d1/f1", "d1/g"):
+                system.pipe_file(f"{root}/{name}", name.replace(one, "_").encode())
+        for call, old, system, new in (
+            (fs.get, there, local, f"{here}/get"),
+            (fs.put, here, fs, f"{there}/put"),
+            (fs.cp, there, fs, f"{there}/cp"),
+        ):
+            system.makedirs(f"{new}/there")
+            call(f"{old}/{source.replace('[1]', one)}", f"{new}/{target}", recursive=True)
+            names = {name[len(new) :].replace(one, "_"): name for name in system.find(new)}
+            found.append({short: system.cat_file(name) for short, name in names.items()})
+        return found
+
+    assert copies("[1]") == copies("~")
+
+
+def test_an_existing_name_is_no_pattern(fs: HdfsdFileSystem, top: str) -> None:
+    odd, plain = f"{top}/d[1]/f[1]", f"{top}/d1/f1"
+    fs.pipe({odd: b"odd", plain: b"plain"})
+    assert (fs.cat(odd), fs.cat([odd, f"{top}/d1/*"])) == (b"odd", {odd: b"odd", plain: b"plain"})
+    assert fs.glob(odd) == fs.glob(f"{top}/d[1]/*") == fs.expand_path(odd, recursive=True) == [odd]
+    assert fs.glob(f"{top}/d[12]/f[1]") == [plain]
+    assert fs.du(f"{top}/d[1]", total=False) == {odd: 3}
+    for call in (fs.cat, fs.rm, partial(fs.expand_path, recursive=True)):
+        with pytest.raises(FileNotFoundError):
+            call(f"{top}/d[1]/f1")
+    fs.rm(f"{top}/d[1]/*")
+    assert fs.find(top) == [plain]
 
 
 def test_a_relative_path_is_in_the_home_directory(
@@ -425,6 +466,84 @@ def test_a_transaction_shows_its_files_at_the_end_or_never(fs: HdfsdFileSystem, 
     assert fs.cat(fs.find(top)) == {f"{top}/a": b"new", f"{top}/b": b"b"}
 
 
+class Interrupt(fsspec.Callback):
+    """A callback that raises KeyboardInterrupt when a file has its first bytes."""
+
+    def branched(self, *paths: str, **kwargs: Any) -> Interrupt:
+        return Interrupt()
+
+    def relative_update(self, inc: int = 1) -> None:
+        if inc > 1:
+            raise KeyboardInterrupt
+
+
+@pytest.mark.parametrize("options", [{}, {"batch_size": 4}, {"compression": "gzip"}], ids=str)
+def test_an_interrupted_copy_leaves_only_whole_files(
+    fs: HdfsdFileSystem, top: str, tmp_path: Path, options: dict[str, Any]
+) -> None:
+    fs.pipe_file(f"{top}/source", DATA * 5, compression=options.get("compression"))
+    (source := tmp_path / "source").write_bytes(DATA * 5)
+    fs.pipe(f"{top}/old", b"old")
+    (tmp_path / "old").write_bytes(b"old")
+    for call, origin, directory in ((fs.put, source, top), (fs.get, f"{top}/source", tmp_path)):
+        for names in (["old", "new"], ["new", "old"]):
+            targets = [f"{directory}/{name}" for name in names]
+            with pytest.raises(KeyboardInterrupt):
+                call([str(origin)] * 2, targets, callback=Interrupt(), **options)
+    remote = {Path(name).name: data for name, data in fs.cat(fs.find(top)).items()}
+    for found in (remote, {path.name: path.read_bytes() for path in tmp_path.iterdir()}):
+        del found["source"]
+        # A thread may finish its file before the interrupt reaches it.
+        assert found == {"old": b"old"} or "batch_size" in options
+        assert found["old"] in (b"old", DATA * 5)
+        assert found.keys() <= {"old", "new"}
+        assert found.get("new") in (None, DATA * 5)
+
+
+@pytest.mark.parametrize("name", ["old", "new"])
+def test_an_interrupted_creation_leaves_no_file(fs: HdfsdFileSystem, top: str, name: str) -> None:
+    def unanswered(*arguments: Any) -> None:
+        create(*arguments)
+        raise KeyboardInterrupt
+
+    fs.pipe(f"{top}/old", b"old")
+    create = HdfsFileSystem.create
+    with patch.object(HdfsFileSystem, "create", unanswered), pytest.raises(KeyboardInterrupt):
+        fs.pipe(f"{top}/{name}", b"new")
+    assert fs.cat(fs.find(top)) == {f"{top}/old": b"old"}
+
+
+def test_a_transaction_commits_no_interrupted_file(
+    fs: HdfsdFileSystem, top: str, tmp_path: Path
+) -> None:
+    (tmp_path / "f").write_bytes(DATA * 3)
+    with pytest.raises(OSError, match="not finished"), fs.transaction, suppress(KeyboardInterrupt):
+        fs.put_file(tmp_path / "f", f"{top}/f", callback=Interrupt())
+    assert fs.ls(top) == []
+
+
+def test_a_new_file_takes_no_extra_call(fs: HdfsdFileSystem, top: str, calls: list[str]) -> None:
+    fs.pipe(f"{top}/a", b"")
+    fs.touch(f"{top}/b")
+    assert calls == ["create", "complete"] * 2
+
+
+def test_a_download_keeps_links_modes_and_open_files(
+    fs: HdfsdFileSystem, top: str, tmp_path: Path
+) -> None:
+    fs.pipe(path := f"{top}/f", b"new")
+    for name in ("private", "first", "open"):
+        (tmp_path / name).write_bytes(b"old")
+    (tmp_path / "private").chmod(0o640)
+    (tmp_path / "link").symlink_to("private")
+    (tmp_path / "second").hardlink_to(tmp_path / "first")
+    with open(tmp_path / "open", "rb") as file:
+        fs.get([path] * 3, [str(tmp_path / name) for name in ("link", "second", "open")])
+        assert file.read() == b"new"
+    assert [one.read_bytes() for one in tmp_path.iterdir()] == [b"new"] * 5
+    assert (tmp_path / "private").stat().st_mode == 0o100640
+
+
 # -- the caller's process
 
 
@@ -496,6 +615,16 @@ def test_a_program_without_site_files_forks_and_exits(
     expected = {"child": b"EBADF", "late": b"late", "left open": b"before, after"}
     assert fs.cat(f"{top}/*") == {f"{top}/{name}": data for name, data in expected.items()}
     assert fs.size(f"{top}/left open") == 13
+
+
+def test_an_exit_completes_wrapped_files_and_no_partial_copy(
+    fs: HdfsdFileSystem, cluster: MiniCluster, top: str
+) -> None:
+    fs.pipe(f"{top}/put/old", b"old")
+    run_program("left_open.py", f"hdfsd://{top}", HADOOP_CONF_DIR=str(cluster.conf_dir))
+    assert fs.cat(f"{top}/put/*") == {f"{top}/put/old": b"old"}
+    names = fs.find(top, maxdepth=1)
+    assert [fs.read_text(name, compression="infer") for name in names] == ["total,42"] * 8
 
 
 def test_urls_work_with_compression_and_caches(

@@ -11,7 +11,8 @@ from enum import Enum
 from hdfsd.base.paths import RESERVED_RAW as RAW
 from hdfsd.base.paths import ZONE_XATTR
 from hdfsd.cli.common.paths_and_commands import Item, PathError
-from hdfsd.client.access import Access, first_mode
+from hdfsd.cli.dfs.file_attributes import attributes_of
+from hdfsd.client.access import STICKY, Access, first_mode, with_mode_entries
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.replacement import (
     COPYING_SUFFIX,
@@ -158,11 +159,34 @@ def hide_directory(source: Item, target: Item, mode: int) -> None:
 
 def keep_attributes(source: Item, target: Item, kept: Collection[Attribute]) -> None:
     """Gives the target the attributes of its source, other than the raw xattrs."""
-    if not (letters := "".join(one.value for one in kept)):
-        return
-    if Attribute.PERMISSION in kept and Attribute.ACL not in kept:
+    letters = "".join(one.value for one in kept).replace("o", "ug")
+    if Attribute.ACL in kept:
+        target.refresh()
+        if source.need().has_acl or target.need().has_acl:
+            _attributes(source, target, letters.replace("a", "").replace("p", "")).impose()
+            _copy_acl(source, target)
+            return
+    if Attribute.PERMISSION in kept or Attribute.ACL in kept:
         source = replace(source, status=replace(source.need(), mode=_access(source).plain_mode()))
-    _attributes(source, target, letters.replace("o", "ug")).impose()
+    if letters:
+        _attributes(source, target, letters).impose()
+
+
+def _copy_acl(source: Item, target: Item) -> None:
+    """Sets the ACL before the mode, which alone would grant the mask to the group and to the
+    entries that the target has inherited."""
+    status = source.need()
+    attributes, path = attributes_of(target, "setAcl")
+    if status.has_acl:
+        origin, there = attributes_of(source, "getAclStatus")
+        entries = origin.acl(there, status.mode)
+    else:
+        entries = with_mode_entries((), _access(source).plain_mode())
+    if status.is_directory and target.need().has_acl:
+        attributes.remove_default_acl(path)
+    attributes.set_acl(path, entries)
+    if (status.mode ^ target.need().mode) & STICKY:
+        target.filesystem.set_mode(target.path, status.mode)
 
 
 def _access(item: Item) -> Access:
