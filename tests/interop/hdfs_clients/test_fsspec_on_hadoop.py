@@ -1,8 +1,9 @@
-"""The kept connections of the fsspec file system work with Hadoop's daemons."""
+"""The kept connections and the replacements of the fsspec file system work with Hadoop's daemons."""
 
 from __future__ import annotations
 
 import random
+from pathlib import Path
 from unittest.mock import patch
 
 import pytest
@@ -11,6 +12,7 @@ from hdfsd.fsspec import HdfsdFileSystem
 from hdfsd.transfer.stream import Stream
 from tests.interop.clusters import running_server
 from tests.interop.hadoop import HADOOP, Hadoop
+from tests.support.real.replacing import TEAM, Site, through_fsspec, through_shell
 
 pytestmark = pytest.mark.interop
 
@@ -31,3 +33,19 @@ def test_reads_and_listings(hadoop: Hadoop) -> None:
                 file.seek(at)
                 assert file.read(1000) == data[at : at + 1000]
         assert connect.call_count <= 4
+
+
+@pytest.mark.soak
+def test_replacements(hadoop: Hadoop, tmp_path: Path) -> None:
+    with (
+        running_server(hadoop, HADOOP, TEAM) as cluster,
+        HdfsdFileSystem(conf_dir=cluster.conf) as fs,
+    ):
+        site, places = Site(cluster.conf, tmp_path, fs), (cluster.conf, tmp_path)
+        writers = {call: through_fsspec(*places, call) for call in ("put", "transaction", "open")}
+        writers["shell"] = through_shell(*places, "")
+        writers["web"] = through_shell(*places, f"webhdfs://{cluster.at('nn', 'http')}")
+        for name, write in writers.items():
+            site.check_access_stays(write, f"/access/{name}")
+            if name != "open":
+                site.check_refusals_change_nothing(write, f"/quota/{name}")

@@ -9,9 +9,11 @@ import signal
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
+from hdfsd.fs.webhdfs.filesystem import WebHdfsFileSystem
 from tests.interop.hadoop import DATA, HOST, LOG4J, Hadoop, site_xml
 from tests.interop.java_shell import JavaShell
 from tests.interop.our_shell import OurShell
@@ -19,6 +21,7 @@ from tests.interop.shell_schemes import WEBHDFS, transcript_at
 from tests.interop.shell_transcripts import expected, local_files
 from tests.support.real.gateway import CLUSTER_KEYS, Gateway, ask
 from tests.support.real.ports import free_ports
+from tests.support.real.replacing import TEAM, Site, through_shell
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(300)]
 
@@ -33,7 +36,9 @@ HADOOPS_BUG = "java.lang.IllegalStateException"
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster: Callable[..., Any]) -> Any:
-    options = [word for key, value in CLUSTER_KEYS.items() for word in ("-D", f"{key}={value}")]
+    options = [
+        word for key, value in (CLUSTER_KEYS | TEAM).items() for word in ("-D", f"{key}={value}")
+    ]
     return start_cluster("--journalnodes", "1", "--datanodes", "1", *options)
 
 
@@ -96,6 +101,21 @@ def test_our_shell_works_through_hadoops_gateway(port: int, cluster: Any, tmp_pa
 
 
 @pytest.mark.soak
+def test_our_shell_replaces_files_through_hadoops_gateway(
+    port: int, cluster: Any, tmp_path: Path
+) -> None:
+    def refuse_the_new_file(web: WebHdfsFileSystem, source: str, target: str) -> bool:
+        return not source.endswith("._COPYING_") and rename(web, source, target)
+
+    site, rename = Site(cluster.conf_dir, tmp_path, cluster.api.fs), WebHdfsFileSystem.rename
+    write = through_shell(cluster.conf_dir, tmp_path, f"webhdfs://{HOST}:{port}")
+    site.check_access_stays(write, "/kept")
+    with patch.object(WebHdfsFileSystem, "rename", refuse_the_new_file):
+        assert not write("ann", "/kept/f", b"lost")
+    assert site.contents("/kept") == {"/kept/f": b"private"}
+
+
+@pytest.mark.soak
 def test_the_answers_are_those_of_hadoop(port: int, gateway: Gateway) -> None:
     different = []
     for line in REQUESTS.splitlines():
@@ -113,7 +133,8 @@ def test_hadoops_client_goes_on_after_a_failover(
     (tmp_path / "local").write_bytes(content)
     shell = JavaShell(hadoop, gateway.conf, tmp_path)
     here = ("dfs", "-fs", f"webhdfs://{HOST}:{gateway.port}")
-    shell.must(*here, "-put", "local", "/java")
+    shell.must(*here, "-touchz", "/java")
+    shell.must(*here, "-put", "-f", "-d", "local", "/java")
     cluster.signal(cluster.wait_for_active()["id"], signal.SIGKILL)
     shell.must(*here, "-appendToFile", "local", "/java")
     assert shell.ask(*here, "-cat", "/java")[1] == content * 2

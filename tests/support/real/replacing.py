@@ -12,6 +12,7 @@ from tests.support.real.gateway import ask
 
 Write = Callable[[str, str, bytes], bool]
 """A function that writes data to a path as a user, and returns whether that has succeeded."""
+TEAM = {"hadoop.user.group.static.mapping.overrides": "ann=team"}
 ACL = "user::rw-,user:bob:r--,group::---,mask::r--,other::---"
 
 
@@ -65,7 +66,7 @@ def through_http(port: int, parameters: str = "&overwrite=true") -> Write:
 
 
 class Site:
-    """A cluster in which ann belongs to the group team. `fs` acts as its superuser."""
+    """A cluster with the keys of TEAM. `fs` acts as its superuser."""
 
     def __init__(self, conf: Path, local: Path, fs: HdfsdFileSystem) -> None:
         self.fs, self._shell = fs, OurShell(conf, local)

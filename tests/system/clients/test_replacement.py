@@ -17,7 +17,14 @@ from hdfsd.fsspec import HdfsdFileSystem
 from tests.support.real.gateway import CLUSTER_KEYS, Gateway, ask
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.real.ports import HOST
-from tests.support.real.replacing import Site, Write, through_fsspec, through_http, through_shell
+from tests.support.real.replacing import (
+    TEAM,
+    Site,
+    Write,
+    through_fsspec,
+    through_http,
+    through_shell,
+)
 from tests.support.waiting import wait_for
 
 pytestmark = pytest.mark.system
@@ -29,8 +36,7 @@ SHELLS = ("shell", "shell-webhdfs", "shell-httpfs")
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster: StartCluster) -> MiniCluster:
-    keys = {**CLUSTER_KEYS, "hadoop.user.group.static.mapping.overrides": "ann=team"}
-    return start_cluster("--journalnodes", "1", "--datanodes", "1", keys=keys)
+    return start_cluster("--journalnodes", "1", "--datanodes", "1", keys=CLUSTER_KEYS | TEAM)
 
 
 @pytest.fixture(scope="module")

@@ -72,6 +72,13 @@ def test_fsspec_writes_appends_and_seeks(cluster: Cluster) -> None:
     assert refused.value.errno == errno.ENOTSUP
 
 
+def test_a_replacement_is_striped_too(cluster: Cluster) -> None:
+    cluster.fs.pipe("/replaced", b"old", permission=0o640)
+    cluster.fs.pipe("/replaced", DATA)
+    check_units(cluster, "/replaced", DATA)
+    assert cluster.fs.info("/replaced")["mode"] == 0o100640
+
+
 def test_a_reader_stops_before_the_group_that_is_being_written(cluster: Cluster) -> None:
     with cluster.fs.open("/open", "wb") as file:
         file.write(DATA + DATA[:BLOCK_BYTES])

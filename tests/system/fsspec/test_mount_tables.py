@@ -50,6 +50,17 @@ def number_of(call: Callable[..., object], *arguments: object) -> int | None:
     return raised.value.errno
 
 
+def test_a_file_is_replaced_in_its_own_cluster(connect: Connect) -> None:
+    with connect("two") as two, connect("odd") as odd:
+        two.pipe("/logs/a.txt", b"old", permission=0o640)
+        odd.pipe("/all/logs/a.txt", b"below a link")
+        with odd.transaction:
+            odd.pipe("/file", b"the link itself")
+        odd.cp_file("/file", "/all/logs/a.txt")
+        assert two.cat("/logs/*") == {"/logs/a.txt": b"the link itself"}
+        assert odd.info("/file")["mode"] == 0o100640
+
+
 def test_each_file_goes_to_the_cluster_of_its_link(fs: HdfsdFileSystem, connect: Connect) -> None:
     fs.pipe({"/data/a": b"1", "/data/inner/b": b"22", "/a/b/logs/d/c": b"3", "/a/top": b"4"})
     fs.pipe("mine", b"5")

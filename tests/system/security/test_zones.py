@@ -86,6 +86,17 @@ def test_fsspec_writes_appends_and_seeks(fs: Any) -> None:
     assert not any(DATA[at : at + 7] in stored for at in (0, 100, BLOCK_BYTES + 13))
 
 
+def test_a_replacement_has_a_key_or_keeps_the_old_file(cluster: MiniCluster, fs: Any) -> None:
+    fs.pipe(path := "/z/replaced", b"old")
+    fs.chmod(path, 0o666)
+    target = f"{path}?op=CREATE&overwrite=true&user.name="
+    assert web(cluster, "PUT", f"{target}eve", b"without a key")[0] == 403
+    assert fs.cat_file(path) == b"old"
+    assert web(cluster, "PUT", f"{target}bob", b"new")[0] == 201
+    assert fs.cat_file(path) == b"new" != fs.cat_file(f"/.reserved/raw{path}")
+    assert not fs.glob("/z/*._COPYING_")
+
+
 def test_webhdfs(cluster: MiniCluster, fs: Any, kms: Kms) -> None:
     assert web(cluster, "PUT", "/z/web?op=CREATE&user.name=bob", DATA[:-5])[0] == 201
     assert web(cluster, "POST", "/z/web?op=APPEND&user.name=bob", DATA[-5:])[0] == 200

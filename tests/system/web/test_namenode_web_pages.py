@@ -301,6 +301,45 @@ def test_a_refusal_is_shown(cluster: MiniCluster, page: Page, tmp_path: Path) ->
 
 
 @pytest.mark.soak
+def test_an_upload_replaces_a_file_only_when_it_is_complete(
+    cluster: MiniCluster, page: Page, tmp_path: Path
+) -> None:
+    def files() -> list[tuple[int, int]]:
+        return [(one["mode"], one["size"]) for one in fs.ls("/replaced")]
+
+    fs, old = cluster.api.fs, [(0o100600, 3)]
+    fs.pipe("/replaced/f", b"old", permission=0o600)
+    for path in ("/replaced", "/replaced/f"):
+        fs.chown(path, "dr.who")
+    (tmp_path / "f").write_bytes(bytes(8 << 20))
+    page.goto(address(cluster, "/explorer.html#/replaced"))
+    expect(page.get_by_role("button", name="f", exact=True)).to_be_visible()
+    page.get_by_label("replace files that exist").check()
+    uploads, chooser = page.locator("#uploads"), page.get_by_label("Upload files")
+
+    cluster.must("dfsadmin", "-setSpaceQuota", "1k", "/replaced")
+    chooser.set_input_files(tmp_path / "f")
+    expect(uploads).to_contain_text("not uploaded")
+    wait_for("only the old file", lambda: files() == old)
+    cluster.must("dfsadmin", "-clrSpaceQuota", "/replaced")
+
+    network = page.context.new_cdp_session(page)
+    network.send("Network.enable")
+    limits = {"offline": False, "latency": 0, "downloadThroughput": -1}
+    network.send("Network.emulateNetworkConditions", limits | {"uploadThroughput": 50_000})
+    chooser.set_input_files(tmp_path / "f")
+    wait_for("the hidden file", lambda: len(files()) == 2)
+    page.get_by_role("button", name="Cancel the upload of f").click()
+    expect(uploads).to_contain_text("not uploaded: cancelled")
+    wait_for("only the old file", lambda: files() == old)
+
+    network.send("Network.emulateNetworkConditions", limits | {"uploadThroughput": -1})
+    chooser.set_input_files(tmp_path / "f")
+    expect(uploads.get_by_role("status")).to_have_text("uploaded")
+    assert files() == [(0o100600, 8 << 20)]
+
+
+@pytest.mark.soak
 def test_the_keyboard_is_enough(cluster: MiniCluster, page: Page) -> None:
     page.goto(address(cluster))
     page.keyboard.press("Tab")

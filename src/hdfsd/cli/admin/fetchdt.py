@@ -50,8 +50,7 @@ _HDFS_KINDS = (encoding.HDFS_KIND, encoding.WEBHDFS_KIND, encoding.SWEBHDFS_KIND
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Returns 1 after an error or the help. Like Hadoop's tool, it returns 0 if the file system has
-    no tokens."""
+    """Returns 1 after an error or the help."""
     conf, words = configuration_of(arguments, anywhere=True)
     options, files = _parse(words)
     if "--help" in options:
@@ -70,7 +69,7 @@ def main(arguments: Sequence[str]) -> int:
         elif "--renew" in options or "--cancel" in options:
             _change(filesystems, path, renew="--renew" in options)
         else:
-            _fetch(filesystems, options.get("--webservice"), options.get("--renewer"), path)
+            return _fetch(filesystems, options.get("--webservice"), options.get("--renewer"), path)
     except HdfsdError as error:
         print(escape_controls(f"fetchdt: {message_of(error)}"), file=sys.stderr)
         return 1
@@ -96,7 +95,7 @@ def _misuse(text: str) -> int:
     return 1
 
 
-def _fetch(filesystems: FileSystems, url: str | None, renewer: str | None, path: str) -> None:
+def _fetch(filesystems: FileSystems, url: str | None, renewer: str | None, path: str) -> int:
     uri = filesystems.of(re.sub("^http(s?)://", r"\1webhdfs://", url or "/")).uri
     issuer = issuer_at(filesystems, uri)
     token = None if issuer is None else issuer.fetch(renewer)
@@ -106,7 +105,7 @@ def _fetch(filesystems: FileSystems, url: str | None, renewer: str | None, path:
             " dfs.namenode.delegation.token.always-use=true, issues tokens.",
             file=sys.stderr,
         )
-        return
+        return 1
     tokens = [replace(token, service=issuer.service())]
     try:
         if kms := issuer.key_provider_uri():
@@ -116,6 +115,7 @@ def _fetch(filesystems: FileSystems, url: str | None, renewer: str | None, path:
         lacking = f"fetchdt: the file gets no token for encryption zones: {message_of(error)}"
         print(escape_controls(lacking), file=sys.stderr)
     write_token_file(path, token_file({one.service: one for one in tokens}))
+    return 0
 
 
 def _change(filesystems: FileSystems, path: str, *, renew: bool) -> None:

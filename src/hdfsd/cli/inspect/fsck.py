@@ -38,7 +38,7 @@ _WITH_STAMP = re.compile(r"blk_-?\d+_\d+")
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Returns the exit codes of Hadoop's fsck."""
+    """Returns the exit codes of Hadoop's fsck, but FAILED instead of 0 if nothing was checked."""
     conf, words = configuration_of(arguments)
     if len(words) == 1 and words[0] in HELP:
         print(USAGE, GENERIC_USAGE, sep="\n")
@@ -53,7 +53,7 @@ def main(arguments: Sequence[str]) -> int:
     filesystems = FileSystems(conf)
     try:
         url = _url(filesystems, request)
-    except REFUSED_LOGINS as error:  # Hadoop's exit code 0 would report a healthy file system.
+    except REFUSED_LOGINS as error:
         print(f"fsck: {error.message}", file=sys.stderr)
         return FAILED
     except (HdfsdError, OSError) as error:
@@ -64,7 +64,7 @@ def main(arguments: Sequence[str]) -> int:
         filesystems.close()
     if url is None:
         print("DFSck exiting.", file=sys.stderr)
-        return 0
+        return FAILED
     print(f"Connecting to namenode via {url}", file=sys.stderr)
     for name in filter(_WITH_STAMP.fullmatch, request.block_ids):
         short = name.rpartition("_")[0]

@@ -9,5 +9,5 @@ hdfs fsck /checked -files -blocks -locations | grep -c 'blk_'
 hdfs fsck /checked | tail -1
 hdfs fsck /checked > /dev/null 2>&1; echo "fsck: $?"
 hdfs fsck /checked -list-corruptfileblocks | tail -1
-hdfs fsck /no/such/path > /dev/null 2>&1; echo "fsck: $?"
+hdfs fsck /no/such/path 2>&1 | tail -1
 hdfs dfs -rm -r -skipTrash /checked > /dev/null

@@ -58,7 +58,7 @@ def test_foreign_tokens_are_skipped_with_a_note(capsys: Capture) -> None:
 
 
 def test_a_file_system_without_tokens_leaves_no_file(capsys: Capture) -> None:
-    assert main(["--renewer=yarn", "t"]) == 0
+    assert main(["--renewer=yarn", "t"]) == 1
     assert capsys.readouterr().err.startswith("ERROR: Failed to fetch token from file://")
     assert main(["--print", "t"]) == 1
     assert capsys.readouterr().err == "fetchdt: Exception reading t: No such file or directory.\n"

@@ -160,13 +160,13 @@ def test_the_active_namenode_is_asked(pages: Any, calls: DaemonCalls, capsys: Ca
 def test_nothing_to_check(
     words: list[str], text: str, pages: Any, calls: DaemonCalls, capsys: Capture
 ) -> None:
-    assert run(pages, *words) == 0
+    assert run(pages, *words) == 255
     assert re.fullmatch(f"{text}DFSck exiting.\n", capsys.readouterr().err)
 
 
 def test_no_cluster(pages: Any, calls: DaemonCalls, capsys: Capture) -> None:
     calls.answers["getFileInfo"] = ConnectFailed("127.0.0.1:8020: refused")
-    assert run(pages, "-D", "dfs.client.failover.max.attempts=0", "/") == 0
+    assert run(pages, "-D", "dfs.client.failover.max.attempts=0", "/") == 255
     assert capsys.readouterr().err == (
         "FileSystem is inaccessible due to:\n127.0.0.1:8020: refused\nDFSck exiting.\n"
     )
