@@ -1,4 +1,4 @@
-"""The kept connections and the replacements of the fsspec file system work with Hadoop's daemons."""
+"""The kept connections of fsspec, and all replacements, work with Hadoop's daemons."""
 
 from __future__ import annotations
 

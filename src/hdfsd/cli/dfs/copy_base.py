@@ -21,9 +21,8 @@ from hdfsd.cli.dfs.file_copy import (
     PLAIN_ATTRIBUTES,
     Attribute,
     CopyOptions,
-    first_mode_of,
-    hide_directory,
     keep_attributes,
+    make_directory,
     prepare_directory,
     refuse_one_raw,
     write_file,
@@ -146,15 +145,11 @@ class CopyCommand(CommandWithDestination):
         try:
             target = self.place_of(directory) if was_new else self.target_of(directory)
             refuse_one_raw(directory, target)
-            mode = first_mode_of(directory, self.copying.kept)
             if not target.exists:
-                target.filesystem.make_directory(target.path, mode or 0o777, True)
-                target.refresh()
                 self.in_new_directory = True
             elif not target.is_directory:
                 raise PathError(target.text, "Is not a directory")
-            elif mode is not None:
-                hide_directory(directory, target, mode)
+            make_directory(directory, target, self.copying.kept)
             prepare_directory(directory, target)
             self.destination = target
             with super().inside(directory):

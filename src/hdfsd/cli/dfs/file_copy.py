@@ -5,14 +5,14 @@ from __future__ import annotations
 import os
 import posixpath
 from collections.abc import Collection, Iterator
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from enum import Enum
 
+from hdfsd.base.errors import HdfsdError
 from hdfsd.base.paths import RESERVED_RAW as RAW
 from hdfsd.base.paths import ZONE_XATTR
-from hdfsd.cli.common.paths_and_commands import Item, PathError
-from hdfsd.cli.dfs.file_attributes import attributes_of
-from hdfsd.client.access import STICKY, Access, first_mode, with_mode_entries
+from hdfsd.cli.common.paths_and_commands import Item, PathError, resolved
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.replacement import (
     COPYING_SUFFIX,
@@ -70,7 +70,10 @@ def write_file(
     if target.exists and (target.is_directory or not options.overwrite):
         raise PathError(target.text, "File exists")
     filesystem, path = target.stored("create")
-    kept_mode = first_mode_of(source, options.kept) if source else None
+    keeps_mode = not options.kept.isdisjoint({Attribute.PERMISSION, Attribute.ACL})
+    kept_mode = (
+        _attributes(source, target, options.kept).first_mode() if source and keeps_mode else None
+    )
     is_local = isinstance(filesystem, LocalFileSystem)
     # A target with the source's time may be the source itself under another address.
     may_be_source = (
@@ -89,9 +92,15 @@ def write_file(
         chunks = prefetched(chunks)
     new = _new_file(filesystem, options, kept_mode, is_temporary=written is not final)
     key = _attributes(source, written).apply if source and source.path.startswith(RAW) else None
-    # Without its key, a file reads as ciphertext, so the key precedes the data. WebHDFS may create
-    # the file only when the data arrives.
-    begin = key if isinstance(filesystem, HdfsFileSystem) else None
+
+    def begin() -> None:
+        # Without its key, a file reads as ciphertext, so the key precedes the data. WebHDFS may
+        # create the file only when the data arrives.
+        if key and isinstance(filesystem, HdfsFileSystem):
+            key()
+        if source and options.kept:
+            _set_first_group(_attributes(source, written, options.kept))
+
     write_copy(
         chunks,
         new,
@@ -139,64 +148,48 @@ def _new_file(
     return replace(new, flags=flags | FLAGS["LAZY_PERSIST"], unmasked_mode=new.mode, replication=1)
 
 
-def first_mode_of(source: Item, kept: Collection[Attribute]) -> int | None:
-    """Returns the mode of an unfinished copy, or None if the source does not decide the mode."""
-    if Attribute.PERMISSION not in kept and Attribute.ACL not in kept:
-        return None
-    mode = _access(source).plain_mode()
-    return first_mode(mode, is_directory=source.is_directory)
-
-
-def hide_directory(source: Item, target: Item, mode: int) -> None:
-    """Takes from an existing directory the readers that the source's mode will take from it. `mode`
-    is the result of `first_mode_of`."""
-    old, new = source.need(), target.need()
-    if old.group == new.group and not (old.has_acl or new.has_acl):
-        mode |= _access(source).plain_mode()
-    if surplus := new.mode & ~mode & 0o055:
-        target.filesystem.set_mode(target.path, new.mode & ~surplus)
-
-
 def keep_attributes(source: Item, target: Item, kept: Collection[Attribute]) -> None:
     """Gives the target the attributes of its source, other than the raw xattrs."""
-    letters = "".join(one.value for one in kept).replace("o", "ug")
-    if Attribute.ACL in kept:
+    if not kept:
+        return
+    if Attribute.ACL in kept and not isinstance(
+        resolved(source.filesystem, source.path)[0], LocalFileSystem
+    ):
         target.refresh()
-        if source.need().has_acl or target.need().has_acl:
-            _attributes(source, target, letters.replace("a", "").replace("p", "")).impose()
-            _copy_acl(source, target)
+        if target.need().has_acl:  # Only a comparison removes the entries that it has inherited.
+            _attributes(source, target, kept).apply(target.need())
             return
-    if Attribute.PERMISSION in kept or Attribute.ACL in kept:
-        source = replace(source, status=replace(source.need(), mode=_access(source).plain_mode()))
-    if letters:
-        _attributes(source, target, letters).impose()
+    elif Attribute.PERMISSION in kept or Attribute.ACL in kept:
+        source = replace(source, status=replace(source.need(), mode=_plain_mode(source)))
+    _attributes(source, target, kept).impose()
 
 
-def _copy_acl(source: Item, target: Item) -> None:
-    """Sets the ACL before the mode, which alone would grant the mask to the group and to the
-    entries that the target has inherited."""
-    status = source.need()
-    attributes, path = attributes_of(target, "setAcl")
-    if status.has_acl:
-        origin, there = attributes_of(source, "getAclStatus")
-        entries = origin.acl(there, status.mode)
-    else:
-        entries = with_mode_entries((), _access(source).plain_mode())
-    if status.is_directory and target.need().has_acl:
-        attributes.remove_default_acl(path)
-    attributes.set_acl(path, entries)
-    if (status.mode ^ target.need().mode) & STICKY:
-        target.filesystem.set_mode(target.path, status.mode)
-
-
-def _access(item: Item) -> Access:
-    status = item.need()
+def _plain_mode(item: Item) -> int:
     # The status of a local file does not show its ACL.
-    if status.has_acl or isinstance(item.filesystem, LocalFileSystem):
+    if item.need().has_acl or isinstance(item.filesystem, LocalFileSystem):
         filesystem, path = item.stored("open")
         if (entry := files_of(filesystem).entry(path)) is not None:
-            return entry.access
-    return Access(status.owner, status.group, status.mode)
+            return entry.access.plain_mode()
+    return item.need().mode
+
+
+def make_directory(source: Item, target: Item, kept: Collection[Attribute]) -> None:
+    """Creates a directory, or restricts the existing one, so that it admits nobody whom the kept
+    attributes will refuse."""
+    attributes = _attributes(source, target, kept) if kept else None
+    if not target.exists:
+        mode = attributes.first_mode() if attributes else 0o777
+        target.filesystem.make_directory(target.path, mode, True)
+        target.refresh()
+    elif attributes:
+        attributes.restrict(target.need())
+    if attributes:
+        _set_first_group(attributes)
+
+
+def _set_first_group(attributes: HandleAttributes) -> None:
+    with suppress(HdfsdError, OSError):  # `keep_attributes` reports the error, after the copy.
+        attributes.set_first_group()
 
 
 def prepare_directory(source: Item, target: Item) -> None:
@@ -211,7 +204,10 @@ def prepare_directory(source: Item, target: Item) -> None:
         _attributes(source, target).prepare_directory()
 
 
-def _attributes(source: Item, target: Item | ShellHandle, letters: str = "") -> HandleAttributes:
+def _attributes(
+    source: Item, target: Item | ShellHandle, kept: Collection[Attribute] = ()
+) -> HandleAttributes:
+    letters = "".join(one.value for one in kept).replace("o", "ug").replace("a", "ap")
     old, new = (handle_of(one.filesystem, one.path) for one in (source, target))
     rules = Rules(kept=frozenset(map(Kept, letters)))
     return HandleAttributes(rules, old, source.need(), new, is_raw=source.path.startswith(RAW))

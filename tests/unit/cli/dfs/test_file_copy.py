@@ -82,7 +82,7 @@ def test_acls_and_extended_attributes_are_kept(monkeypatch: pytest.MonkeyPatch) 
         source = status("", directory=False)
         source.flags = 1  # It has an ACL.
         source.permission.perm = 0o640
-        calls.files |= {"/d/source": source}
+        calls.files |= {"/d/source": source, "/d/f": status("", directory=False)}
         bruce = acl.AclEntryProto(type=0, scope=0, permissions=4, name="bruce")  # type: ignore[arg-type]
         group = acl.AclEntryProto(type=1, scope=0, permissions=0)  # type: ignore[arg-type]
         result = acl.AclStatusProto(owner="a", group="b", sticky=False, entries=[bruce, group])
