@@ -33,13 +33,13 @@ def close_wrappers(files: Sequence[Any]) -> None:
 
     def close_above(file: Any) -> None:
         # A part of a file may refer back to it, as the buffer of a GzipFile does.
-        waiting = list(parts[id(file)])
+        own, waiting = set(), [file]
         while waiting:
-            if id(part := waiting.pop()) not in seen:
-                seen.add(id(part))
+            if id(part := waiting.pop()) not in own:
+                own.add(id(part))
                 waiting += parts[id(part)]
         for wrapper in holders[id(file)]:
-            if id(wrapper) not in seen:
+            if id(wrapper) not in seen and id(wrapper) not in own:
                 seen.add(id(wrapper))
                 close_above(wrapper)
                 _close(wrapper)

@@ -16,6 +16,7 @@ from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.replacement import Replacement
 from hdfsd.fs.os_errors import os_errors
 from hdfsd.fs.session import Upload
+from hdfsd.fs.wrappers import close_wrappers
 from hdfsd.fsspec.read_ahead import ReadAhead
 
 if TYPE_CHECKING:
@@ -255,6 +256,7 @@ class WriteFile(AbstractBufferedFile):  # type: ignore[misc]
     def commit(self) -> None:
         """Gives the file of a transaction its name."""
         if not self.autocommit:
+            close_wrappers([] if self.closed else [self])
             self._complete(renames=True)
 
     def discard(self) -> None:

@@ -39,7 +39,7 @@ from hdfsd.fsspec.infos import Info
 from hdfsd.fsspec.many_files import ManyFiles
 from hdfsd.fsspec.overlap import WIDTH, outcomes, width_of
 from hdfsd.fsspec.read_ahead import ReadAhead
-from hdfsd.fsspec.uploads import Creation, WholeFile
+from hdfsd.fsspec.uploads import Creation, EndingTransaction, WholeFile
 from hdfsd.io.security.login import login_of
 from hdfsd.io.site import read_configuration
 
@@ -82,6 +82,7 @@ class HdfsdFileSystem(ManyFiles):
 
     protocol = locations.SCHEME
     root_marker = "/"
+    transaction_type = EndingTransaction
     _environment = _Environment()
     _extra_tokenize_attributes = ("_environment",)
     _strip_protocol = _StripProtocol()

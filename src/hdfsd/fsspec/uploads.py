@@ -6,6 +6,7 @@ from contextlib import ExitStack, suppress
 from typing import Any
 
 from fsspec import AbstractFileSystem
+from fsspec.transaction import Transaction
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.client.file_writer import FileWriter
@@ -25,6 +26,19 @@ class WholeFile(ExitStack):
     def __init__(self, *, is_exclusive: bool = False) -> None:
         super().__init__()
         self.is_exclusive = is_exclusive
+
+
+class EndingTransaction(Transaction):  # type: ignore[misc]
+    """A transaction that also ends if a commit fails. In older versions of fsspec, such as 2025.3,
+    all later files of the file system would stay hidden."""
+
+    def complete(self, commit: bool = True) -> None:
+        try:
+            super().complete(commit)
+        except BaseException:
+            if self.fs is not None:
+                super().complete(commit=False)
+            raise
 
 
 class Creation(NameNodeFiles):

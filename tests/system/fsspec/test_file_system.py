@@ -464,6 +464,10 @@ def test_a_transaction_shows_its_files_at_the_end_or_never(fs: HdfsdFileSystem, 
         fs.pipe({f"{top}/a": b"new", f"{top}/b": b"b"})
         assert fs.cat(f"{top}/[ab]") == {f"{top}/a": b"old"}
     assert fs.cat(fs.find(top)) == {f"{top}/a": b"new", f"{top}/b": b"b"}
+    with fs.transaction:
+        (left_open := fs.open(f"{top}/a", "wb", compression="gzip")).write(b"packed")
+    assert left_open.closed
+    assert fs.read_text(f"{top}/a", compression="gzip") == "packed"
 
 
 class Interrupt(fsspec.Callback):
