@@ -11,21 +11,34 @@ import posixpath
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from itertools import zip_longest
+from typing import Any, NamedTuple
 
 from hdfsd.base.errors import AccessControl, FileNotFound
 from hdfsd.copying.changes import Changes
 from hdfsd.copying.places import Place
 from hdfsd.fs.filesystem_types import FileStatus
+from hdfsd.wire.messages import hdfs
 
-Differ = Callable[[FileStatus, FileStatus], bool]
+
+class Listed(NamedTuple):
+    """The part of a status that a comparison needs. A whole status takes much longer to build."""
+
+    name: str
+    is_directory: bool
+    length: int
+    modified_ms: int
+    file_id: int
+
+
+Differ = Callable[[Listed, Listed], bool]
 """A function that compares the earlier and the later status of a file."""
 
 
-def have_other_lengths(old: FileStatus, new: FileStatus) -> bool:
+def have_other_lengths(old: Listed, new: Listed) -> bool:
     return old.length != new.length
 
 
-def have_other_times(old: FileStatus, new: FileStatus) -> bool:
+def have_other_times(old: Listed, new: Listed) -> bool:
     return old.modified_ms != new.modified_ms
 
 
@@ -69,23 +82,30 @@ def differing_files(changes: Changes, before: Place, after: Place, differ: Diffe
 
 def open_files_below(top: Place) -> Iterator[str]:
     """Yields the files that are being written. Unlike listOpenFiles, this needs no superuser."""
-    found = top.walk(list_entries=lambda directory: _children(directory, located=True))
-    return (path for path, status in found if status.is_open)
+
+    def located(directory: Place) -> Iterator[FileStatus]:
+        with suppress(FileNotFound, AccessControl):
+            yield from directory.hdfs.entries(directory.path, located=True)
+
+    return (path for path, status in top.walk(list_entries=located) if status.is_open)
 
 
-def _children(directory: Place, *, located: bool = False) -> Iterator[FileStatus]:
+def _children(directory: Place) -> Iterator[Listed]:
     """Lists a directory. It yields nothing for a file, or for a missing or unreadable path."""
     with suppress(FileNotFound, AccessControl):
-        entries = directory.hdfs.entries(directory.path, located=located)
-        yield from (entry for entry in entries if entry.path != directory.path)
+        yield from (one for one in directory.hdfs.described(directory.path, _listed) if one.name)
 
 
-def _pairs(
-    olds: Iterator[FileStatus], news: Iterator[FileStatus]
-) -> Iterator[tuple[FileStatus, FileStatus]]:
+def _listed(row: Any, path: str) -> Listed:
+    is_directory = row.fileType == hdfs.HdfsFileStatusProto.IS_DIR
+    name = row.path.decode(errors="surrogateescape")
+    return Listed(name, is_directory, row.length, row.modification_time, row.fileId)
+
+
+def _pairs(olds: Iterator[Listed], news: Iterator[Listed]) -> Iterator[tuple[Listed, Listed]]:
     """Yields the entries with equal names. Both listings are sorted, so few must be remembered."""
-    earlier: dict[str, FileStatus] = {}
-    later: dict[str, FileStatus] = {}
+    earlier: dict[str, Listed] = {}
+    later: dict[str, Listed] = {}
     for old, new in zip_longest(olds, news):
         for entry, own in ((old, earlier), (new, later)):
             if entry is not None:

@@ -21,8 +21,7 @@ from hdfsd.copying.changes import EVERYTHING, Changes
 from hdfsd.copying.places import Place, snapshots_of, status_at
 from hdfsd.copying.replay import Replay, changes_between, with_hidden_moves
 from hdfsd.copying.tally import Tally
-from hdfsd.copying.unreported import Comparison
-from hdfsd.fs.filesystem_types import FileStatus
+from hdfsd.copying.unreported import Comparison, Listed
 from hdfsd.mirror.audit import ReplacementGuard
 from hdfsd.mirror.growing import GrowingFiles
 from hdfsd.mirror.open_files import take_snapshot
@@ -133,7 +132,7 @@ class Rounds:
     def _compare(self, plan: Changes, growing: GrowingFiles, compares_all: bool) -> Iterator[str]:
         """Goes on with the comparison of all files, and yields those whose copies are outdated."""
 
-        def differ(copy: FileStatus, file: FileStatus) -> bool:
+        def differ(copy: Listed, file: Listed) -> bool:
             has_same_length = copy.length == file.length or file.file_id in growing.ids
             return not has_same_length or copy.modified_ms != file.modified_ms
 

@@ -40,6 +40,7 @@ LINES = (
     "@/src/* @/dst",
     "@/src @/other @/new",
     "@/src/a @/new/file",
+    "@/src/a @/dst",
     "@/src/sub/x.tmp @/dst/sub",
     "@/src/a @/dst/extra",
     "-update -p @/src @/other @/dst",
@@ -60,6 +61,8 @@ LINES = (
     "-pa @/src file:///dev/null/none",
     "-px @/src file:///dev/null/none",
 )
+SKIPPING = ("@/src/* @/dst", "@/src/a @/dst")
+"""The lines with which Hadoop leaves a file that has other bytes, and still succeeds."""
 
 
 @pytest.fixture(scope="module")
@@ -114,7 +117,9 @@ def prepare(top: Place, *, with_snapshots: bool) -> None:
         writer.write(bytes(1500))
     for path in (source, f"{source}/sub", f"{source}/a"):
         hdfs.set_owner(path, "ann", "staff")
-        hdfs.attributes.modify_acl(path, parse_acl_spec("user:bob:rwx", with_permissions=True))
+        # If bob had more rights than the group, Hadoop's `-p` would pass them on to the group.
+        entry = "user:bob:r--" if path.endswith("/a") else "user:bob:r-x"
+        hdfs.attributes.modify_acl(path, parse_acl_spec(entry, with_permissions=True))
         hdfs.attributes.set_xattr(path, xattr.XAttrProto(namespace="USER", name="x", value=b"1"))
         hdfs.set_times(path, OLD_MS, -1)
 
@@ -138,7 +143,8 @@ def test_both_tools_agree(module_hadoop: Hadoop, conf: Path, top: Place, line: s
         tree = described(own, times_before_ms=OLD_MS + 1)
         results.append(tree | {"exit code": done.returncode, "old": old})
         errors += done.stderr[-1500:]
-    assert results[1] == results[0], errors.decode()
+    expected = results[0] | ({"exit code": 25} if line in SKIPPING else {})
+    assert results[1] == expected, errors.decode()
 
 
 def test_a_mirror_of_hadoop(conf: Path, top: Place) -> None:

@@ -192,9 +192,12 @@ def test_a_file_that_was_open_comes_back_as_the_snapshot_shows_it(top: Place, ru
         writer.flush()
         assert "its content differs" in run("snapshots restore @", 1)
         run("snapshots restore @ --to @-copy")
-    (restored,) = contents(top.at(f"{top.path}-copy")).values()
-    assert restored == contents(top.parent.in_snapshot("s"))["t/log"] == DATA[: len(restored)]
-    assert len(restored) >= 2 << 20
+        shown = contents(top.parent.in_snapshot("s"))["t/log"]
+    assert contents(top.at(f"{top.path}-copy")) == {"log": shown}
+    assert (shown == DATA[: len(shown)], len(shown) >= 2 << 20) == (True, True)
+    top.handle.delete()
+    run("snapshots restore @")
+    assert (contents(top) == {"log": DATA + b"later"}) is True
 
 
 @pytest.mark.soak

@@ -81,7 +81,7 @@ def renames_out_of_excluded_paths_are_repeated(patch: Patch) -> None:
         return not self._excludes(old) and crosses(self, old, new)
 
     patch.setattr(ChangeFilter, "_crosses_filter", only_inwards)
-    patch.setattr(Replay, "_give_up_move", lambda *_: None)
+    patch.setattr(Replay, "_give_up_move", lambda *_: [])
 
 
 def a_diff_deletes_directories_whole(patch: Patch) -> None:
