@@ -43,7 +43,7 @@ from hdfsd.namenode.services import datanode as datanode_service
 from hdfsd.namenode.services.client_reads import ClientReads
 from hdfsd.namespace import mutate
 from hdfsd.namespace.mutate import leases as mutate_leases
-from hdfsd.namespace.state import inode_records, usage
+from hdfsd.namespace.state import growing_copies, inode_records, usage
 from hdfsd.namespace.state.inode import FileRow
 from hdfsd.security.tokens import block_keys
 from hdfsd.wire.packets import NOTICE_SEQNO, Ack
@@ -320,3 +320,7 @@ def suspect_after_one_late_pulse(patch: MonkeyPatch) -> None:
 
 def count_no_usage_in_images(patch: MonkeyPatch) -> None:
     patch.setattr(usage, "count_all", lambda namespace: None)
+
+
+def freeze_the_copies_of_open_files(patch: MonkeyPatch) -> None:
+    patch.setattr(growing_copies, "mark", lambda ns, row, copy: None)

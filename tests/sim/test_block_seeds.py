@@ -190,6 +190,7 @@ def test_a_planted_bug_of_images_is_found(find_bug: FindBug) -> None:
     [
         (bugs.recover_no_block_of_a_deleted_file, r"P12: .*blk_\S+ is UNDER_CONSTRUCTION"),
         (bugs.save_deleted_files_as_closed, "S5 at .* the queue of unfinished blocks is"),
+        (bugs.freeze_the_copies_of_open_files, f"{SHORT} of .*snapshot"),
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )

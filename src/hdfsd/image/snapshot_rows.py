@@ -20,7 +20,7 @@ from hdfsd.base.twins import restated_in
 from hdfsd.image.places import Place, Places
 from hdfsd.image.repairs import Repairs
 from hdfsd.image.visibility import Visibility
-from hdfsd.namespace.state import snapshot_copies
+from hdfsd.namespace.state import growing_copies, snapshot_copies
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
 from hdfsd.namespace.state.snapshot import NO_SNAPSHOT, Spans, Version
 from hdfsd.namespace.state.tree import Namespace
@@ -147,6 +147,8 @@ class SnapshotRows:
         70, the block is also recorded in `grown_blocks` as the DataNodes have it."""
         ns, snapshots = self._namespace, self._namespace.snapshots
         last, is_absent = ns.blocks.of(row), row in self._places.absent
+        if is_absent and row in ns.open_files:
+            growing_copies.keep_last_block(ns, row)
         others = (*self.older_blocks.pop(row, ()), *(last if is_absent else ()))
         real, kept = {block.block_id: block for block in others}, set()
         for member in snapshots.earlier_rows(row):

@@ -22,7 +22,6 @@ from hdfsd.editlog import ops
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namespace import snapshot_losses, unfinished_blocks
 from hdfsd.namespace.edit_paths import directory_at, file_at, mismatch, place_of, plain, row_at
-from hdfsd.namespace.snapshot_sharing import ACCESS_TIMES, WRITES, captures_open_files, is_shared
 from hdfsd.namespace.state import acl, attributes, removal, usage
 from hdfsd.namespace.state import snapshot_history as history
 from hdfsd.namespace.state.containing_snapshots import newest_of_all
@@ -38,6 +37,7 @@ from hdfsd.namespace.state.effects import (
     Effect,
     SnapshotsChanged,
 )
+from hdfsd.namespace.state.growing_copies import complete_block
 from hdfsd.namespace.state.inode import (
     DIRECTORY,
     FILE,
@@ -51,6 +51,12 @@ from hdfsd.namespace.state.inode import (
 from hdfsd.namespace.state.pending_recovery import PendingRecovery
 from hdfsd.namespace.state.snapshot import QUOTA_MAX, SnapshottableDirectory
 from hdfsd.namespace.state.snapshot_history import Freed
+from hdfsd.namespace.state.snapshot_sharing import (
+    ACCESS_TIMES,
+    WRITES,
+    captures_open_files,
+    is_shared,
+)
 from hdfsd.namespace.state.storage_policy import policy_of_xattrs, with_policy
 from hdfsd.namespace.state.stored_names import names_in_acl
 from hdfsd.namespace.state.tree import Namespace
@@ -333,6 +339,8 @@ def _update_blocks(
         complete = closing or at < last
         if old[at] != new[at] or (closing and at == last):
             effects.append(BlockUpdated(inode_id, old[at], new[at], complete))
+    if len(old) == common > 0 and (closing or last >= common):
+        complete_block(ns, row, new[common - 1])
     if closing and len(old) == len(new) > 0 and new[-1].num_bytes < old[-1].num_bytes:
         effects += _shorten_snapshots(ns, op, row, new[-1].num_bytes)
     if len(new) > common:
@@ -393,6 +401,7 @@ def _add_block(ns: Namespace, op: ops.AddBlockOp, now_ms: int) -> Sequence[Effec
         if last is None or last.block_id != penultimate.block_id:
             raise mismatch(op, f"the last block is {last}")
         ns.blocks.replace_last(row, penultimate)
+        complete_block(ns, row, penultimate)
         effects.append(BlockUpdated(inode_id, last, penultimate, True))
     elif last is not None:
         raise mismatch(op, f"the penultimate block {last} is missing")

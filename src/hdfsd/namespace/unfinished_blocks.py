@@ -17,7 +17,8 @@ from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.editlog.ops import XATTR_SYSTEM, EditOp, RemoveXAttrOp, SetXAttrOp, XAttr
 from hdfsd.namespace.snapshot_losses import shorten_block
 from hdfsd.namespace.state import usage
-from hdfsd.namespace.state.effects import BlockGivenUp, BlockUpdated, Effect
+from hdfsd.namespace.state.effects import BlockGivenUp, BlocksRemoved, BlockUpdated, Effect
+from hdfsd.namespace.state.growing_copies import complete_block
 from hdfsd.namespace.state.tree import Namespace
 
 XATTR_NAME = "hdfsd.snapshot.recovered.block"
@@ -52,10 +53,15 @@ def finish(ns: Namespace, block_id: BlockId, recovered: Block | None) -> Sequenc
     row = ns.newest_row(unfinished.inode_id)
     with usage.recounting(ns, [row]):
         del ns.snapshots.unfinished_blocks[block_id]
+        if not unfinished.block.num_bytes and not (recovered and recovered.num_bytes):
+            complete_block(ns, row, unfinished.block)
+            ns.blocks.total -= 1
+            return (BlocksRemoved((block_id,)),)
         if recovered is None:
             # The active NameNode may have a length from the writer that no edit has recorded.
             logged = unfinished.block
             return BlockUpdated(unfinished.inode_id, logged, logged, False), BlockGivenUp(block_id)
         ns.snapshots.grown_blocks[block_id] = recovered
+        complete_block(ns, row, recovered)
         shorten_block(ns, row, block_id, recovered.num_bytes)
     return (BlockUpdated(unfinished.inode_id, unfinished.block, recovered, True),)

@@ -11,8 +11,6 @@ from typing import Any
 from hdfsd.base.errors import RemoteFault
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.sizes import OFF, ORDINARY, Sizes
-from hdfsd.namespace.snapshot_sharing import XATTR_NAME as SHARING_XATTR
-from hdfsd.namespace.state.inode import ROOT
 from hdfsd.namespace.state.snapshot import CURRENT
 from hdfsd.sim.drawn_sizes import with_drawn_sizes
 from hdfsd.sim.ports.randomness import SimDice
@@ -46,8 +44,8 @@ class Cluster:
         self._reads: list[Read] = []
         self._waiting: list[asyncio.Future[Reply]] = []
         self._last_call: tuple[str, Message, str, int]
-        self._first_views: dict[int, views.View] = {}
-        """Each snapshot as it was first seen."""
+        self._first_views: dict[int, tuple[views.View, set[int]]] = {}
+        """Each snapshot as it was first seen, and the ids of the files that could still grow."""
 
     def _start(self, image: bytes) -> NameNode:
         dice = self.dice.fork(f"namenode {self.dice.below(1 << 30)}")
@@ -216,14 +214,19 @@ class Cluster:
                 views.require_no_lost_block(namenode, expected)
 
     def _require_unchanged_snapshots(self, now: dict[int, views.View]) -> None:
-        """Checks S1, unless the site lets snapshots share changes. A new name gives the root of a
-        snapshot a new time."""
-        if any(one.name == SHARING_XATTR for one in self.plain.ns.xattrs.get(ROOT, ())):
-            return
+        """Checks S1 for all but the changes that the site lets snapshots share. A new name gives
+        the root of a snapshot a new time."""
+        ns = self.plain.ns
         for snapshot_id in now.keys() - {CURRENT}:
             view = now[snapshot_id] | {b"": now[snapshot_id][b""]._replace(mtime_ms=0)}
-            first = self._first_views.setdefault(snapshot_id, view)
-            views.require_equal(f"the snapshot {snapshot_id}", view, first)
+            if snapshot_id not in self._first_views:
+                self._first_views[snapshot_id] = view, views.growing_files(ns)
+            first, growing = self._first_views[snapshot_id]
+            views.require_equal(
+                f"the snapshot {snapshot_id}",
+                views.fixed_part(ns, view, growing),
+                views.fixed_part(ns, first, growing),
+            )
 
     async def let_snapshots_change(self) -> None:
         """Prepares the checks for an edit that takes something from snapshots."""

@@ -6,6 +6,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from hdfsd.editlog.ops import XAttr
+from hdfsd.namespace.state.growing_copies import visible_xattrs
 from hdfsd.namespace.state.inode import FILE, ROOT, FileLayout
 from hdfsd.namespace.state.snapshot import CURRENT
 from hdfsd.namespace.state.tree import Namespace
@@ -47,7 +48,7 @@ def view_of(ns: Namespace, top: int, snapshot_id: int) -> View:
             ns.ids[state],
             (ns.kinds[state], ns.permissions[ns.perms[state]]),
             ns.acls.get(state),
-            ns.xattrs.get(state, ()),
+            visible_xattrs(ns, state),
             ns.mtimes[state],
             ns.atimes[state] * is_file,  # Images have no access times of directories.
             ns.layouts[ns.layout_of[state]] if is_file else None,
@@ -68,6 +69,25 @@ def _blocks(ns: Namespace, state: int, snapshot_id: int) -> tuple[tuple[int, int
     if blocks and recovery is not None and recovery.truncate_to is not None:
         blocks[-1] = blocks[-1][0], recovery.truncate_to
     return tuple(blocks)
+
+
+def growing_files(ns: Namespace) -> set[int]:
+    """Returns the ids of the files whose further writes snapshots share."""
+    if ns.limits.capture_open_files:
+        return set()
+    deleted = {one.inode_id for one in ns.snapshots.unfinished_blocks.values()}
+    return deleted | {ns.ids[row] for row in ns.open_files}
+
+
+def fixed_part(ns: Namespace, view: View, growing: set[int]) -> View:
+    """Returns a snapshot's view without what later writes and reads may change."""
+    fixed = {}
+    for path, inode in view.items():
+        if inode.inode_id in growing:
+            fixed[path] = inode._replace(mtime_ms=0, atime_ms=0, blocks=())
+        else:
+            fixed[path] = inode._replace(atime_ms=0) if ns.limits.skip_access_times else inode
+    return fixed
 
 
 def require_equal(what: str, found: View, expected: View) -> None:

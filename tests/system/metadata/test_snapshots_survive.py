@@ -5,7 +5,10 @@ All checks use the command line, as an administrator would.
 
 from __future__ import annotations
 
+import os
 import re
+from contextlib import ExitStack
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -152,6 +155,31 @@ def test_a_file_that_grew_and_went_is_read_as_it_was(cluster: MiniCluster) -> No
     wait_for("the block is reported", lambda: cluster.hdfsd(*read).returncode == 0)
     assert cluster.must(*read) == "before\n"
     assert corrupt_blocks(cluster) == 0
+
+
+def test_a_log_that_is_rotated_or_deleted_while_open_keeps_its_flushed_bytes(
+    cluster: MiniCluster,
+) -> None:
+    """A flush does not tell the NameNode the length of the block."""
+    fs, content = cluster.api.fs, os.urandom(100_000)
+    fs.mkdir("/logs")
+    with ExitStack() as stack:
+        logs = [stack.enter_context(fs.open(f"/logs/{name}", "wb")) for name in ("old", "gone")]
+        for log, part in product(logs, (content[:100], content[100:])):
+            log.write(part)
+            log.flush()
+        cluster.must("dfsadmin", "-allowSnapshot", "/logs")
+        cluster.must("dfs", "-createSnapshot", "/logs", "s")
+        cluster.must("dfs", "-mv", "/logs/old", "/logs/rotated")
+        cluster.must("dfs", "-rm", "-skipTrash", "/logs/gone")
+        with pytest.raises(FileNotFoundError):
+            logs[1].close()
+    paths = ["/logs/.snapshot/s/old", "/logs/.snapshot/s/gone"]
+    wait_for("the recovery", lambda: fs.sizes(paths) == [len(content)] * 2)
+    checkpoint_and_restart(cluster)
+    for path in paths:
+        wait_for("the block is reported", lambda p=path: cluster.api.holders(p))
+        assert cluster.hdfsd("dfs", "-cat", path).stdout == content
 
 
 def test_a_file_that_was_deleted_during_an_append_lets_a_decommission_end(

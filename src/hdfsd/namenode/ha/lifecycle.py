@@ -45,7 +45,7 @@ from hdfsd.namenode.storage.way_back_marks import WayBackMarks
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
 from hdfsd.namenode.upgrade.rolling import RollingUpgrade
 from hdfsd.namespace.histories import OtherHistory
-from hdfsd.namespace.snapshot_sharing import is_choice_unknown
+from hdfsd.namespace.state.snapshot_sharing import is_choice_unknown
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import Disk
 from hdfsd.ports.forked_writer import SnapshotWriter

@@ -340,7 +340,8 @@ class DatanodeService:
                 delete_block=request.deleteBlock,
             )
         context.commit(ops)
-        if not request.deleteBlock:
+        # A deleted file loses a block that has turned out to be empty.
+        if not request.deleteBlock and blocks.status.stored(agreed.block_id) is not None:
             targets = blocks.datanodes.select_with_gaps(
                 [node.datanodeUuid for node in request.newTaragets],
                 list(request.newTargetStorages),

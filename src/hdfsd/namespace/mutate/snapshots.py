@@ -19,9 +19,9 @@ from hdfsd.namespace.checks import permission
 from hdfsd.namespace.checks.resolve import Resolved, invalid_path, require_directory, resolve
 from hdfsd.namespace.mutate.names import check_component
 from hdfsd.namespace.mutate.requests import RequestInfo
-from hdfsd.namespace.snapshot_sharing import ops_before_snapshot
 from hdfsd.namespace.state.inode import NO_ROW
 from hdfsd.namespace.state.snapshot import SNAPSHOT_ID_MAX, SnapshottableDirectory
+from hdfsd.namespace.state.snapshot_sharing import ops_before_snapshot
 from hdfsd.namespace.state.tree import Namespace
 
 

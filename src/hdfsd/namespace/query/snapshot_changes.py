@@ -18,6 +18,7 @@ from hdfsd.namespace.query.linked_path import LinkedPath
 from hdfsd.namespace.state import attributes
 from hdfsd.namespace.state.children import name_order
 from hdfsd.namespace.state.containing_snapshots import has_child, is_in_snapshot
+from hdfsd.namespace.state.growing_copies import visible_xattrs
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
 from hdfsd.namespace.state.snapshot import CURRENT
 from hdfsd.namespace.state.tree import Namespace
@@ -369,7 +370,7 @@ def _same_attributes(ns: Namespace, first: int, second: int) -> bool:
     return (
         ns.perms[first] == ns.perms[second]
         and ns.acls.get(first) == ns.acls.get(second)
-        and ns.xattrs.get(first) == ns.xattrs.get(second)
+        and visible_xattrs(ns, first) == visible_xattrs(ns, second)
     )
 
 

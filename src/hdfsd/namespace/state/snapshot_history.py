@@ -16,7 +16,7 @@ from typing import cast
 
 from hdfsd.base.ids import Block, BlockId, InodeId
 from hdfsd.base.twins import restated_in
-from hdfsd.namespace.state import snapshot_copies, usage
+from hdfsd.namespace.state import growing_copies, snapshot_copies, usage
 from hdfsd.namespace.state.containing_snapshots import has_child, is_in_snapshot, newest_snapshot
 from hdfsd.namespace.state.effects import BlocksRemoved, Effect, ReplicationChanged
 from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW
@@ -195,9 +195,16 @@ def record_modification_for(ns: Namespace, row: int, newest_id: int) -> None:
     if ns.kinds[row] == FILE and not is_open:
         _record_grown_blocks(ns, row)
     if newest_id != NO_SNAPSHOT and needs_version(newest_id, ns.snapshots.last_recorded(row)):
-        add_version(ns, row, newest_id, snapshot_copies.copy_inode(ns, row))
+        add_version(ns, row, newest_id, _new_copy(ns, row))
     if is_open:
         _record_grown_blocks(ns, row)
+
+
+def _new_copy(ns: Namespace, row: int) -> int:
+    copy = snapshot_copies.copy_inode(ns, row)
+    if row in ns.open_files:
+        growing_copies.mark(ns, row, copy)
+    return copy
 
 
 def _record_grown_blocks(ns: Namespace, row: int) -> None:
@@ -362,8 +369,10 @@ def delete_inode(ns: Namespace, row: int, freed: Freed) -> None:
     use = usage.of_tree(ns, row)
     freed.note(ns, row)
     if ns.kinds[row] == FILE:
-        if row in ns.open_files and snapshot_block_count(ns, row) == ns.blocks.count(row):
-            snapshot_copies.note_unfinished_block(ns, row)
+        if row in ns.open_files:
+            growing_copies.keep_last_block(ns, row)
+            if snapshot_block_count(ns, row) == ns.blocks.count(row):
+                snapshot_copies.note_unfinished_block(ns, row)
         freed.blocks += release_blocks(ns, row, 0)
         ns.blocks.set(row, ())
     snapshot_copies.empty(ns, row)

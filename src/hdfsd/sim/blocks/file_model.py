@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
 
@@ -48,6 +49,8 @@ class FileModel:
     is_deleted: bool = False
     cuts: list[int] = field(default_factory=list)
     """The lengths to which the file was cut; the bytes after them may have been written anew."""
+    final_bytes: Callable[[], bytearray] = bytearray
+    """Returns the synced bytes that a snapshot must have once its file is no longer written."""
 
     @property
     def required(self) -> int:
@@ -82,6 +85,7 @@ class FileModel:
         length = self.closed_length
         if self.damage.may_shrink or self.damage.may_vanish:
             length = min(length, self.required)
+        synced, cuts_before = self.content[: min(self.synced, self.required)], len(self.cuts)
         return FileModel(
             path,
             self.damage,
@@ -90,7 +94,13 @@ class FileModel:
             synced=min(self.synced, length),
             is_closed=True,
             is_prefix=not self.is_closed,
+            final_bytes=lambda: synced[: min(self.cuts[cuts_before:], default=None)],
         )
+
+    def stop_growing(self) -> None:
+        """Records that the file of this snapshot has been closed or recovered."""
+        if len(final := self.final_bytes()) > len(self.content):
+            self.content, self.flushed, self.synced = final, len(final), len(final)
 
 
 class Reading:

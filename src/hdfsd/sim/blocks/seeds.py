@@ -436,6 +436,7 @@ class BlockRun:
         if self._mix.finds_leftovers and (obstacle := self._checker.leftover(state)):
             return obstacle
         for file in [*writer.files, *(f for files in writer.snapshots.values() for f in files)]:
+            file.stop_growing()
             if failure := client.read(file)[1]:
                 return f"{file.path} can't be read: {failure}"
         if (hardware := self._mix.hardware) is not None:

@@ -62,7 +62,8 @@ class SuspicionChecker:
         theirs, own = (self._cluster.machines[name].host for name in pair)
         process = self._process(pair[1], "datanode")
         is_cut = world.fabric.blocked(own, theirs)
-        if is_cut or world.fabric.blocked(theirs, own) or process is not self._first[pair[1]]:
+        is_hindered = is_cut or world.fabric.blocked(theirs, own) or world.fabric.is_held(own)
+        if is_hindered or process is not self._first[pair[1]]:
             self._troubled.add(pair)
         is_watched = node is not None and node.connected and not node.stopping
         # Without pulses on its connection, a frozen DataNode is suspected only once it is stale.

@@ -167,8 +167,9 @@ class Writer:
                 return
             if self._work.deletes_open_files and self._dice.chance(0.5):
                 self._work.counts["deleted open files"] += 1
-                if self._dice.chance(0.5):  # A snapshot then holds bytes of the open block.
+                if self._dice.chance(0.3):
                     writer.update_length()
+                if self._dice.chance(0.7):  # A snapshot then holds bytes of the open block.
                     self._change_snapshots(file)
                 self.delete(file)
                 writer.disconnect()

@@ -194,6 +194,9 @@ class Fabric:
 
         return deliver
 
+    def is_held(self, source: SimHost) -> bool:
+        return any(end.pipe.held_at for end in source.transports)
+
     def partition(self, near: Sequence[SimHost], far: Sequence[SimHost]) -> None:
         """Cuts both directions between two groups."""
         for one in near:

@@ -34,6 +34,11 @@ def is_shared(ns: Namespace, row: int, change: bytes) -> bool:
     return older_id == NO_SNAPSHOT or (versions is not None and versions[-1][0] >= older_id)
 
 
+def has_stored_sharing(ns: Namespace, row: int) -> bool:
+    """Returns whether the row's snapshots share its writes by a choice that hdfsd has stored."""
+    return bool(_stored(ns)) and is_shared(ns, row, WRITES)
+
+
 def captures_open_files(ns: Namespace) -> bool:
     """Returns whether a new snapshot copies its open files at once. A later copy would show the
     same, but Hadoop would let a file grow that has no copy in the image."""

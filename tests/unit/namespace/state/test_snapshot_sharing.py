@@ -11,8 +11,8 @@ from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
 from hdfsd.namespace import query
 from hdfsd.namespace.apply import apply
-from hdfsd.namespace.snapshot_sharing import is_choice_unknown, ops_before_snapshot
 from hdfsd.namespace.state.inode import Permission
+from hdfsd.namespace.state.snapshot_sharing import is_choice_unknown, ops_before_snapshot
 from hdfsd.namespace.state.tree import Namespace
 
 SHARING, KEEPING = Limits(skip_access_times=True), Limits(capture_open_files=True)
