@@ -12,14 +12,14 @@ from string import punctuation
 from typing import Any, TypeVar
 from urllib.parse import parse_qs, quote, urlencode, urlsplit
 
-from hdfsd.base.errors import HdfsdError, IOFault, LinkError, PeerError, RemoteFault
+from hdfsd.base.errors import HdfsdError, IOFault, LinkError, OutcomeUnknown, PeerError, RemoteFault
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.http.webhdfs_client import WebHdfsClientSettings
 from hdfsd.config.web_addresses import TlsAddress, web_address
 from hdfsd.fs.webhdfs import replies as webhdfs_replies
 from hdfsd.fs.webhdfs.blocking_http import Exchange, HttpConnections
-from hdfsd.fs.webhdfs.retries import DataNodeFailed, Retries
+from hdfsd.fs.webhdfs.retries import DataNodeFailed, Retries, is_repeatable
 from hdfsd.fs.webhdfs.server_watch import Evidence
 from hdfsd.io.http.negotiation import Negotiation, is_challenge
 from hdfsd.io.security.login import RealLogin, client_login
@@ -103,6 +103,8 @@ class WebHdfsClient:
             except RemoteFault as fault:
                 self._recover(request, retries, explained_operation(operation, fault))
             except HdfsdError as error:
+                if isinstance(error, OutcomeUnknown) and not is_repeatable(method, operation):
+                    raise OutcomeUnknown(f"{error}; {operation} may have taken effect") from error
                 self._recover(request, retries, error)
         try:
             return convert(json.loads(body) if body else None)

@@ -19,6 +19,12 @@ class DataNodeFailed(HdfsdError):
     """The server to which a request was redirected could not be reached, or broke off."""
 
 
+def is_repeatable(method: str, operation: str) -> bool:
+    """Returns whether a request may be sent again although it may have taken effect. A request has
+    no id, so a second change could undo what another client has done since the first (P4)."""
+    return method == "GET" or operation == "RENEWDELEGATIONTOKEN"
+
+
 class Retry(NamedTuple):
     delay_ms: int
     at_next_server: bool = False

@@ -102,6 +102,20 @@ def test_a_nameservice_needs_only_web_addresses(server: Server, dead: str, tmp_p
     assert "rpc-address.ns.a is not set" in dfs(tmp_path, *keys, "-ls", "hdfs://ns/f")[2]
 
 
+def test_a_change_is_repeated_only_if_it_has_had_no_effect(
+    server: Server, dead: str, tmp_path: Path
+) -> None:
+    keys = (
+        "-Ddfs.nameservices=ns",
+        "-Ddfs.ha.namenodes.ns=a,b",
+        f"-Ddfs.namenode.http-address.ns.a={dead}",
+        f"-Ddfs.namenode.http-address.ns.b={server.address}",
+    )
+    server.replies += [FILE, fault("org.apache.hadoop.ipc.StandbyException", "standby"), b""]
+    code, _, err = dfs(tmp_path, *keys, "-chmod", "666", "webhdfs://ns/f")
+    assert (code, "SETPERMISSION may have taken effect" in err) == (1, True), err
+
+
 def test_a_download_continues_where_it_broke_off(server: Server, dead: str, tmp_path: Path) -> None:
     server.replies += [
         FILE,
