@@ -19,8 +19,9 @@ class FormerWriter:
 
     heard_ms: int
     """A time on this process's clock after which none of their confirmations began."""
-    is_connected: bool = False
-    """Whether a JournalNode still has the connection on which a segment was being written."""
+    is_connected: bool | None = None
+    """Whether a JournalNode still has the connection on which a segment was being written. It is
+    None if the journal does not say."""
 
 
 def former_writer(promises: Iterable[Message], now_ms: int) -> FormerWriter:
@@ -29,4 +30,6 @@ def former_writer(promises: Iterable[Message], now_ms: int) -> FormerWriter:
     details = [details_in(promise) for promise in promises]
     silences = (found.get(WRITER_SILENCE) for found in details)
     silent_ms = min(max(millis, 0) if isinstance(millis, int) else 0 for millis in silences)
-    return FormerWriter(now_ms - silent_ms, any(found.get(WRITER_CONNECTED) for found in details))
+    is_connected = any(found.get(WRITER_CONNECTED) for found in details)
+    is_known = is_connected or all(WRITER_SILENCE in found for found in details)
+    return FormerWriter(now_ms - silent_ms, is_connected if is_known else None)

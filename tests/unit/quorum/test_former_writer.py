@@ -19,4 +19,9 @@ def test_the_latest_contact_and_any_open_connection_count() -> None:
 
 def test_a_journalnode_without_a_valid_time_may_have_heard_the_writer_just_now() -> None:
     for other in (qjournal.NewEpochResponseProto(), promise("long"), promise(-7)):
-        assert former_writer([promise(900), other], 5_000) == FormerWriter(5_000)
+        assert former_writer([promise(900), other], 5_000).heard_ms == 5_000
+
+
+def test_the_writer_is_disconnected_only_if_every_journalnode_says_so() -> None:
+    assert former_writer([promise(900), promise(100)], 5_000).is_connected is False
+    assert former_writer([promise(900), qjournal.NewEpochResponseProto()], 0).is_connected is None

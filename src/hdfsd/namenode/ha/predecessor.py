@@ -2,8 +2,9 @@
 
 A new epoch stops the predecessor's writes at once, but it answers reads until its confirmation
 expires (namenode.edits.committer). The successor waits for that time, unless every other NameNode
-reports that it is not active or has no process. The journal can contradict that evidence: a
-firewall may refuse the port of a running NameNode, and the site files may lack a NameNode.
+reports that it is not active or has no process. A firewall may refuse the port of a running
+NameNode, so a refusal counts only if hdfsd's JournalNodes have lost the writer's connections too.
+An open connection overrides all reports, because the site files may lack a NameNode.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import partial
 
 from hdfsd.base.errors import ConnectFailed, HdfsdError, OutcomeUnknown
 from hdfsd.ports.clock import Clock
@@ -38,14 +40,15 @@ async def await_predecessor(
     if former.is_connected:
         await asyncio.sleep(left_s)
         return
+    has_stopped = partial(_has_stopped, trusts_refusal=former.is_connected is not None)
     with suppress(TimeoutError):
         async with asyncio.timeout(left_s):
             for peer in peers:
-                while not await _has_stopped(peer):  # noqa: ASYNC110 - the peer sends no event
+                while not await has_stopped(peer):  # noqa: ASYNC110 - the peer sends no event
                     await asyncio.sleep(POLL_MS / 1000)
 
 
-async def _has_stopped(peer: RpcClient, *, may_repeat: bool = True) -> bool:
+async def _has_stopped(peer: RpcClient, *, trusts_refusal: bool, may_repeat: bool = True) -> bool:
     """Returns whether a NameNode can't serve as the active one without claiming a new epoch."""
     if not await peer.look_up():
         return False  # Neither an answer nor a refusal at a last good address proves anything.
@@ -54,9 +57,11 @@ async def _has_stopped(peer: RpcClient, *, may_repeat: bool = True) -> bool:
         status = await peer.call("getServiceStatus", request, deadline_ms=CALL_MS)
         return status.state != ha_service.ACTIVE and not details_in(status).get(BECOMING_ACTIVE)
     except ConnectFailed as error:
-        return str(error).endswith(": Connection refused")
+        return trusts_refusal and str(error).endswith(": Connection refused")
     except OutcomeUnknown:
         # The connection may have belonged to a process that has just ended.
-        return may_repeat and await _has_stopped(peer, may_repeat=False)
+        return may_repeat and await _has_stopped(
+            peer, trusts_refusal=trusts_refusal, may_repeat=False
+        )
     except HdfsdError:
         return False

@@ -21,7 +21,7 @@ RIVAL = attach(Status(state=ha_service.STANDBY), None, {BECOMING_ACTIVE: True})
 REFUSED, RESET = ConnectFailed("nn1:8020: Connection refused"), OutcomeUnknown("reset")
 UNCONFIRMED = ConnectFailed("nn1:8020: Connection refused")
 """A refusal at an address that the name service does not confirm."""
-RECENT = FormerWriter(-200)
+RECENT = FormerWriter(-200, is_connected=False)
 REST_MS = 700 + DRIFT_MS
 
 
@@ -51,6 +51,8 @@ class Peer:
         (RECENT, [[STANDBY], [ACTIVE]], REST_MS),
         (RECENT, [[UNCONFIRMED]], REST_MS),
         (RECENT, [[RIVAL]], REST_MS),
+        (FormerWriter(-200), [[REFUSED]], REST_MS),
+        (FormerWriter(-200), [[STANDBY]], 0),
         (RECENT, [[None]], REST_MS),
         (RECENT, [[RESET]], REST_MS),
         (RECENT, [[AccessControl("no superuser")]], REST_MS),
