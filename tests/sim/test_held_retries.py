@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.base.errors import StandbyError
+from hdfsd.base.errors import FileNotFound, StandbyError
 from hdfsd.client.proxy import NameNodeProxy
 from hdfsd.sim.cluster import Cluster
 from hdfsd.sim.ports.network import NetworkFaults
@@ -134,7 +134,7 @@ async def go_on_with_the_active(pair: Pair) -> None:
     await pair.link.call(
         "getHAServiceState", client_namenode.HAServiceStateRequestProto(), deadline_ms=60_000
     )
-    await pair.proxy.call("mkdirs", MKDIRS)
+    await pair.proxy.call("mkdirs", MKDIRS)  # Some clients give each copy its own id.
     await pair.proxy.call("delete", client_namenode.DeleteRequestProto(src="/d", recursive=True))
     await asyncio.wait([retry], timeout=1)  # The refusal must come before the hold's limit.
     pair.kill_active()
@@ -153,7 +153,7 @@ def test_a_retry_that_is_kept_undoes_a_later_call(monkeypatch: pytest.MonkeyPatc
 
 
 @pytest.mark.parametrize("delayed", ["the standby's question", "the retry"])
-def test_a_hedged_retry_is_withdrawn_once_it_is_answered(delayed: str) -> None:
+def test_the_held_copy_of_a_hedged_call_takes_no_second_effect(delayed: str) -> None:
     """A message is delayed until the kill, so the standby never sees an active NameNode."""
 
     async def story(pair: Pair) -> None:
@@ -175,3 +175,36 @@ def test_a_hedged_retry_is_withdrawn_once_it_is_answered(delayed: str) -> None:
         assert not await pair.has_directory(), "/d has come back"
 
     tell(story, "50s")
+
+
+def test_the_held_copy_of_a_refused_call_is_refused_too() -> None:
+    async def story(pair: Pair) -> None:
+        fabric = pair.cluster.world.fabric
+        below = client_namenode.MkdirsRequestProto(src="/d/e", masked=MODE, createParent=False)
+        await pair.link.connect(deadline_ms=60_000)
+        fabric.cut(fabric.resolve("client"), fabric.resolve(pair.standby))
+        with pytest.raises(FileNotFound):
+            await pair.proxy._attempt((0, 1), "mkdirs", below, pair.proxy.take_call_id(), 0)
+        pair.proxy._route.prefer(pair.cluster.layout.namenodes.index(pair.active))
+        await pair.proxy.call("mkdirs", MKDIRS)
+        pair.kill_active()
+        await asyncio.sleep(1)
+        fabric.repair_all()
+        await asyncio.sleep(3)
+        request = client_namenode.GetFileInfoRequestProto(src="/d/e")
+        assert not (await pair.proxy.call("getFileInfo", request)).HasField("fs")
+        assert pair.cluster.state_of(pair.standby).retry.found_count == 1, "the copy has arrived"
+
+    tell(story, "50s")
+
+
+def test_a_call_that_no_journal_would_show_is_not_held() -> None:
+    async def story(pair: Pair) -> None:
+        pair.kill_active()
+        request = client_namenode.SetBalancerBandwidthRequestProto(bandwidth=5)
+        with pytest.raises(StandbyError):
+            await pair.link.send(
+                "setBalancerBandwidth", request, deadline_ms=60_000, call_id=1_000, retry_count=1
+            )
+
+    tell(story)

@@ -368,9 +368,9 @@ class CodedJobCalls(SiteJobCalls):
 
 def enable_striping(rig: HandlerRig) -> None:
     added = ec.AddErasureCodingPoliciesRequestProto(ecPolicies=[described(0, XOR)])
-    rig.ask("add_erasure_coding_policies", added, client_id=b"a" * 16)
+    rig.ask("add_erasure_coding_policies", added, call_id=7, client_id=b"a" * 16)
     enabled = ec.EnableErasureCodingPolicyRequestProto(ecPolicyName=XOR.name)
-    rig.ask("enable_erasure_coding_policy", enabled, client_id=b"b" * 16)
+    rig.ask("enable_erasure_coding_policy", enabled, call_id=7, client_id=b"b" * 16)
 
 
 def written(block: Block) -> Block:

@@ -123,7 +123,8 @@ impl Writer<'_> {
         if let Some(existing) = place.row {
             let found = self.editor.tree.permission(existing)?;
             call.audit_permission(&found.user, &found.group, found.mode);
-            return require(self.editor.tree.kinds.get(existing) == DIRECTORY);
+            require(self.editor.tree.kinds.get(existing) == DIRECTORY)?;
+            return self.log_unchanged(call);
         }
         self.check_name(&place)?;
         self.check_room(place.directory, [parents.len() as i128 + 1, 0, 0, 0], None)?;
@@ -134,9 +135,11 @@ impl Writer<'_> {
         call.audit_permission(&self.given.who.user, &above.group, inherited[parents.len()].mode);
         let paths = parents.into_iter().chain([path]);
         let inodes = self.given.new_inodes(&self.editor, paths, &above.group, &inherited);
-        let frames = self.mkdir_frames(&inodes)?;
+        let (last, above) = present(inodes.split_last())?;
+        let mut frames = self.mkdir_frames(above)?;
+        frames.extend(self.with_receipt(call, above.len(), |txid| Frame::mkdir(txid, last))?);
         self.editor.add_directories(&place, &inodes)?;
-        frames.iter().for_each(|frame| self.log(frame));
+        self.log_call(call, &frames);
         Ok(())
     }
 

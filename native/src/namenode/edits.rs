@@ -13,6 +13,7 @@ const SET_PERMISSIONS: u8 = 7;
 const CLOSE: u8 = 9;
 const TIMES: u8 = 13;
 const RENAME: u8 = 15;
+const CANCEL_DELEGATION_TOKEN: u8 = 20;
 const SET_GENSTAMP_V2: u8 = 31;
 const ALLOCATE_BLOCK_ID: u8 = 32;
 const ADD_BLOCK: u8 = 33;
@@ -21,7 +22,11 @@ const NO_BLOCKS: &[u8] = &[0; 4];
 pub const NO_ACL: &[u8] = &[0; 4];
 const ACL_ENTRY_HAS_NAME: u8 = 0x40;
 pub const NO_XATTRS: &[u8] = &[0];
-const NO_CALL: CallId = CallId { client: &[], number: -2 };
+/// The start of a receipt (`editlog.receipts`): the version, the owner, and the length of the
+/// client id in hexadecimal digits.
+const RECEIPT_HEAD: &[u8] = b"\0\x0ahdfsd.call\x20";
+/// The empty reply and the date of issue of a receipt.
+const PLAIN_SUCCESS: &[u8] = &[0, 0];
 const NO_POLICY: u8 = 0;
 /// Names of users and groups up to this size have a length of one byte.
 const SHORT_TEXT_MAX: usize = 127;
@@ -83,6 +88,7 @@ pub enum Edit<'a> {
     Close { path: &'a str, mtime_ms: i64, atime_ms: i64, blocks: Vec<Block> },
     Times { path: &'a str, mtime_ms: i64, atime_ms: i64 },
     SetPermissions { path: &'a str, mode: u16 },
+    Receipt { client: [u8; 16], number: i32, has_changed: bool },
     GenStamp(i64),
     BlockId(i64),
 }
@@ -138,6 +144,16 @@ impl<'a> Input<'a> {
                 Edit::Times { path: self.string()?, mtime_ms: self.i64()?, atime_ms: self.i64()? }
             }
             SET_PERMISSIONS => Edit::SetPermissions { path: self.string()?, mode: self.u16()? },
+            CANCEL_DELEGATION_TOKEN => {
+                self.expect(RECEIPT_HEAD)?;
+                let digits =
+                    from_utf8(self.take(32)?).ok().filter(|text| !text.starts_with('+'))?;
+                let client = u128::from_str_radix(digits, 16).ok()?.to_be_bytes();
+                self.expect(PLAIN_SUCCESS)?;
+                let (_time_ms, number) = (self.vlong()?, self.vlong()?.try_into().ok()?);
+                let has_changed = self.u8().filter(|outcome| *outcome <= 1)? == 0;
+                Edit::Receipt { client, number, has_changed }
+            }
             SET_GENSTAMP_V2 => Edit::GenStamp(self.i64()?),
             ALLOCATE_BLOCK_ID => Edit::BlockId(self.i64()?),
             _ => return None,
@@ -290,15 +306,25 @@ impl Frame {
         Some(frame.end())
     }
 
+    pub fn receipt(txid: i64, call: CallId, time_ms: i64, has_changed: bool) -> Option<Vec<u8>> {
+        let mut frame = Frame::begin(CANCEL_DELEGATION_TOKEN, txid);
+        let nibbles = call.client.iter().flat_map(|byte| [byte >> 4, byte & 15]);
+        let digits = nibbles.map(|nibble| b"0123456789abcdef"[usize::from(nibble)]);
+        frame.raw(RECEIPT_HEAD).0.extend(digits);
+        frame.raw(PLAIN_SUCCESS).vlong(time_ms)?.vlong(call.number.into())?;
+        frame.raw(&[(!has_changed).into()]);
+        Some(frame.end())
+    }
+
     /// Encodes the three edits that give a file its first block.
-    pub fn first_block(txid: i64, path: &str, block: Block) -> Option<[Vec<u8>; 3]> {
+    pub fn first_block(txid: i64, path: &str, block: Block, call: CallId) -> Option<[Vec<u8>; 3]> {
         let mut id = Frame::begin(ALLOCATE_BLOCK_ID, txid);
         id.long(block.id);
         let mut stamp = Frame::begin(SET_GENSTAMP_V2, txid + 1);
         stamp.long(block.stamp);
         let mut added = Frame::begin(ADD_BLOCK, txid + 2);
         added.string(path)?.vlong(1)?.long(block.id).vlong(block.length)?.vlong(block.stamp)?;
-        added.call(NO_CALL)?;
+        added.call(call)?;
         Some([id, stamp, added].map(Frame::end))
     }
 

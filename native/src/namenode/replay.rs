@@ -48,6 +48,13 @@ pub fn replay<'py>(
     while count < edits.count_max {
         let rest = &edits.data.as_bytes()[offset..];
         let Some((edit, size)) = decode(rest, edits.first_txid + count) else { break };
+        if let Edit::Receipt { has_changed: true, .. } = edit {
+            // This receipt counts only with the next edit, and overrides the ids in that edit.
+            let next = decode(&rest[size..], edits.first_txid + count + 1);
+            if count + 1 == edits.count_max || !next.is_some_and(|(next, _)| lacks_ids(&next)) {
+                break;
+            }
+        }
         let Some(()) = attempted(replay.apply(edit))? else { break };
         (offset, count) = (offset + size, count + 1);
     }
@@ -59,6 +66,13 @@ pub fn replay<'py>(
     let (complete, being_written) = (blocks.complete_columns(py), blocks.being_written());
     let changes = (complete, being_written, blocks.completed, blocks.steps, editor.removed_blocks);
     (offset, count, changes, times).into_pyobject(py).map(Some)
+}
+
+fn lacks_ids(edit: &Edit) -> bool {
+    matches!(
+        edit,
+        Edit::Mkdir(_) | Edit::Close { .. } | Edit::Times { .. } | Edit::SetPermissions { .. }
+    )
 }
 
 struct Replay<'a, 'py> {
@@ -124,6 +138,9 @@ impl Replay<'_, '_> {
             Edit::SetPermissions { path, mode } => {
                 let row = present(editor.changeable(path)?.row)?;
                 editor.set_mode(row, mode)?;
+            }
+            Edit::Receipt { client, number, .. } => {
+                self.remember(CallId { client: &client, number })
             }
             Edit::GenStamp(stamp) => {
                 // The block map learns only the last stamp of a run, and needs the highest.

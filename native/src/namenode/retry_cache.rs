@@ -1,10 +1,10 @@
-//! Keeps the replies to at-most-once calls, in 80 bytes each. Twin: `namenode.state.retry_cache`.
+//! Keeps the replies to changes, in 80 bytes each. Twin: `namenode.state.retry_cache`.
 //! Enforces P4.
 
 use std::collections::VecDeque;
 use std::hash::BuildHasher;
 
-use hashbrown::{DefaultHashBuilder, HashTable};
+use hashbrown::{DefaultHashBuilder, HashMap, HashTable};
 use pyo3::prelude::*;
 
 use crate::namenode::edits::CallId;
@@ -16,8 +16,13 @@ use crate::objects::{Object, attr};
 const TABLES: usize = 64;
 const EXPIRY_INTERVAL_MS: i64 = 1000;
 const EXPIRED_MAX: usize = 1000;
+const CLIENTS_MAX: usize = 50_000;
+const CALL_IDS_BACK: u32 = 1 << 24;
+const CALL_ID_MAX: u32 = i32::MAX as u32;
 
 type Key = ([u8; 16], u32);
+/// The highest removed call id of each client, by the last bytes of its id.
+type Removed = HashMap<[u8; 12], u32>;
 
 pub enum Answer {
     Object(Py<PyAny>),
@@ -71,13 +76,16 @@ impl Queue {
 
 #[pyclass]
 pub struct RetryCache {
-    life_ms: i64,
+    #[pyo3(get)]
+    pub life_ms: i64,
     entries_max: usize,
     known_call: Py<PyAny>,
     created: Py<PyAny>,
     queue: Queue,
     tables: Vec<HashTable<u32>>,
     hasher: DefaultHashBuilder,
+    removed: Removed,
+    removed_earlier: Removed,
     next_expiry_ms: i64,
     #[pyo3(get)]
     found_count: u64,
@@ -97,6 +105,8 @@ impl RetryCache {
             queue: Queue::default(),
             tables: vec![HashTable::new(); TABLES],
             hasher: DefaultHashBuilder::default(),
+            removed: Removed::new(),
+            removed_earlier: Removed::new(),
             next_expiry_ms: 0,
             found_count: 0,
             added_count: 0,
@@ -126,6 +136,11 @@ impl RetryCache {
             }
         };
         self.known_call.bind(py).call1((answer, entry.expires_ms)).map(Some)
+    }
+
+    fn may_have_forgotten(&self, client_id: &[u8], call_id: i32) -> bool {
+        let call = CallId { client: client_id, number: call_id };
+        self.life_ms > 0 && key_of(call).is_some_and(|key| self.knows(call) || self.is_covered(key))
     }
 
     fn add(&mut self, client_id: &[u8], call_id: i32, answer: Py<PyAny>, now_ms: i64) {
@@ -193,6 +208,19 @@ impl RetryCache {
         let found = self.tables[table].find_entry(hash, |number| *number == self.queue.first);
         found.expect("every entry is in the index").remove();
         self.queue.first = self.queue.first.wrapping_add(1);
+        if !self.is_covered(oldest.key) {
+            if self.removed.len() >= CLIENTS_MAX {
+                self.removed_earlier = std::mem::take(&mut self.removed);
+            }
+            let ([_, _, _, _, client @ ..], number) = oldest.key;
+            self.removed.insert(client, number);
+        }
+    }
+
+    /// Returns whether this call, or a later one of its client, has been removed.
+    fn is_covered(&self, ([_, _, _, _, client @ ..], number): Key) -> bool {
+        let highest = self.removed.get(&client).or_else(|| self.removed_earlier.get(&client));
+        highest.is_some_and(|highest| highest.wrapping_sub(number) & CALL_ID_MAX < CALL_IDS_BACK)
     }
 
     /// Returns the table and the hash of a key. A table uses the lowest and the highest bits of a

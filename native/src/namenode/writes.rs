@@ -24,6 +24,8 @@ use crate::rpc::run::{Answered, Call, Handler, Run};
 pub const BLOCK_BYTES_MAX: i64 = (1 << 48) - 1;
 /// The same value as in `rpc.repeats`.
 const CLIENT_ID_BYTES: usize = 16;
+/// The same value as in `rpc.intake`.
+const ROUTED_MARK: &[u8] = b"clientCallId:";
 
 /// The values of `namenode.calls.native_calls.Writing`.
 #[derive(FromPyObject)]
@@ -83,6 +85,7 @@ pub struct Writer<'py> {
 impl Handler for Writer<'_> {
     fn handle(&mut self, call: &Call, response: &mut Vec<u8>) -> Outcome {
         require(call.id.client.len() == CLIENT_ID_BYTES && !self.given.retry.knows(call.id))?;
+        require(!call.context.windows(ROUTED_MARK.len()).any(|part| part == ROUTED_MARK))?;
         self.given.who.switch_to(call)?;
         match &*self.given.method {
             "create" => return self.create(call, response),
@@ -121,8 +124,7 @@ impl Writer<'_> {
         let frame =
             self.fitting(Frame::delete(self.next_txid(), request.src(), wall_ms, call.id))?;
         self.editor.delete(&subtree, wall_ms)?;
-        self.log(&frame);
-        self.remember(call);
+        self.log_call(call, &[frame]);
         Ok(())
     }
 
@@ -165,8 +167,7 @@ impl Writer<'_> {
         let frame = Frame::rename(self.next_txid(), paths, logged, wall_ms, call.id);
         let frame = self.fitting(frame)?;
         self.editor.rename(&source, request.dst(), request.overwrite(), wall_ms)?;
-        self.log(&frame);
-        self.remember(call);
+        self.log_call(call, &[frame]);
         Ok(())
     }
 
@@ -216,12 +217,13 @@ impl Writer<'_> {
         }
         call.audit_path(request.src());
         call.audit_permission(&old.user, &old.group, mode);
-        if mode != old.mode {
-            let frame =
-                self.fitting(Frame::set_permissions(self.next_txid(), request.src(), mode))?;
-            self.editor.set_mode(row, mode)?;
-            self.log(&frame);
+        if mode == old.mode {
+            return self.log_unchanged(call);
         }
+        let frames =
+            self.with_receipt(call, 0, |txid| Frame::set_permissions(txid, request.src(), mode))?;
+        self.editor.set_mode(row, mode)?;
+        self.log_call(call, &frames);
         Ok(())
     }
 
@@ -261,7 +263,7 @@ impl Writer<'_> {
         let [_, size, space, striped] = self.editor.usage_of(row, &[block], true)?;
         self.check_room(place.directory, [0, size, space, striped], None)?;
         let ns = &self.given.namespace;
-        let frames = present(Frame::first_block(self.next_txid(), path, block))?;
+        let frames = present(Frame::first_block(self.next_txid(), path, block, call.id))?;
         require(id > 0 && frames.iter().all(|frame| frame.len() <= self.given.op_bytes_max))?;
         let policy = policy_below(&self.editor.tree, place.directory)?;
         let located = self.given.place_block.call1((call.caller, row, policy, (id, 0, stamp)))?;
@@ -270,7 +272,7 @@ impl Writer<'_> {
         ns.setattr(intern!(ns.py(), "last_block_id"), id)?;
         ns.setattr(intern!(ns.py(), "gen_stamp"), stamp)?;
         self.editor.grow_file(&place, &[], &[block], false)?;
-        frames.iter().for_each(|frame| self.log(frame));
+        self.log_call(call, &frames);
         Ok(())
     }
 
@@ -296,7 +298,7 @@ impl Writer<'_> {
             atime_ms: tree.atimes.get(row),
             blocks: &blocks,
         };
-        let frame = self.fitting(Frame::close(self.next_txid(), &file))?;
+        let frames = self.with_receipt(call, 0, |txid| Frame::close(txid, &file))?;
         if let Some(last) = &request.last {
             // The call can't be declined once the block map has changed.
             self.editor.usage_of(row, &blocks, false)?;
@@ -306,11 +308,38 @@ impl Writer<'_> {
         }
         self.editor.grow_file(&place, &old, &blocks, true)?;
         self.editor.tree.mtimes.set(row, time_ms);
-        self.log(&frame);
+        self.log_call(call, &frames);
         Ok(())
     }
 
-    fn remember(&mut self, call: &Call) {
+    /// Encodes the last edit of a call behind its receipt. `before` edits of the call precede them.
+    pub fn with_receipt(
+        &self,
+        call: &Call,
+        before: usize,
+        last: impl FnOnce(i64) -> Option<Vec<u8>>,
+    ) -> Outcome<Vec<Vec<u8>>> {
+        let txid = self.next_txid() + before as i64;
+        let mut frames = Vec::from_iter(self.receipt(call, txid, true)?);
+        frames.push(self.fitting(last(txid + frames.len() as i64))?);
+        Ok(frames)
+    }
+
+    pub fn log_unchanged(&mut self, call: &Call) -> Outcome {
+        let receipt = self.receipt(call, self.next_txid(), false)?;
+        self.log_call(call, receipt.as_slice());
+        Ok(())
+    }
+
+    fn receipt(&self, call: &Call, txid: i64, has_changed: bool) -> Outcome<Option<Vec<u8>>> {
+        let encode =
+            || self.fitting(Frame::receipt(txid, call.id, self.given.wall_ms, has_changed));
+        (self.given.retry.life_ms > 0).then(encode).transpose()
+    }
+
+    /// Logs the edits of a call, and adds the call to the retry cache.
+    pub fn log_call(&mut self, call: &Call, frames: &[Vec<u8>]) {
+        frames.iter().for_each(|frame| self.log(frame));
         let answer = Answer::Object(self.given.success.clone().unbind());
         self.given.retry.remember(call.id, answer, self.given.now_ms);
     }

@@ -40,6 +40,7 @@ pub struct Call<'a> {
     retry_count: i32,
     pub state_id: Option<i64>,
     pub parameter: &'a [u8],
+    pub context: &'a [u8],
     audit: Option<&'a dyn Notes>,
 }
 
@@ -107,8 +108,8 @@ impl<'py> Run<'py> {
             }
             let caller = caller.as_ref().map(Bound::as_unbound);
             let audit = lines.as_ref().map(|lines| lines as &dyn Notes);
-            let call =
-                Call { id, caller, retry_count, state_id, parameter: parameter.as_bytes(), audit };
+            let (parameter, text) = (parameter.as_bytes(), context.cast::<PyBytes>()?.as_bytes());
+            let call = Call { id, caller, retry_count, state_id, parameter, context: text, audit };
             let Some(size) = attempted(serve(&call))? else { break };
             if let Some(lines) = &lines {
                 lines.borrow_mut().finish(context)?;

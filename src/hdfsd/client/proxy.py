@@ -41,6 +41,7 @@ from hdfsd.rpc.client import ClientLimits, RpcClient
 from hdfsd.rpc.frames import OLD_CONNECTION
 from hdfsd.rpc.retry import Action, Backoff, decide, decisive_error, delay_ms, is_answer
 from hdfsd.wire.messages import Message, client_namenode, ha_service
+from hdfsd.wire.methods import Memory
 from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 
 log = logging.getLogger(__name__)
@@ -301,6 +302,9 @@ class NameNodeProxy:
     ) -> Any:
         """Returns the first reply of `targets`, or raises the most informative error."""
         retry = self._methods[method].retry
+        if len(targets) > 1 and self._methods[method].facts.memory is not Memory.NONE:
+            # A NameNode logs the refusal of a retry, so that no other copy can succeed later (P4).
+            retry_count = max(retry_count, 1)
         calls = {
             index: self._send(index, method, request, call_id, retry_count) for index in targets
         }
@@ -313,24 +317,15 @@ class NameNodeProxy:
                     except HdfsdError as error:
                         if is_answer(error, retry):
                             self._route.answered(index)
-                            await self._withdraw(calls, retry_count)
                             raise
                         errors.append(error)
                     else:
                         self._route.answered(index)
-                        await self._withdraw(calls, retry_count)
                         return answer
         finally:
             for call in calls.values():
                 call.cancel()
         raise decisive_error(errors, retry)
-
-    async def _withdraw(self, calls: Mapping[int, asyncio.Future[Any]], retry_count: int) -> None:
-        """Closes the connections with further copies of an answered retry. A standby may hold such
-        a copy, and would execute it after a takeover (P4)."""
-        for index, call in calls.items():
-            if retry_count and call.cancel():
-                await self._clients[index].disconnect("another NameNode has answered")
 
     def _send(
         self,

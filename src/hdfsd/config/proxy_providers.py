@@ -54,10 +54,6 @@ def host_of(authority: str) -> str:
     return authority.rpartition(":")[0] or authority
 
 
-def is_hedged(conf: Configuration, nameservice: str) -> bool:
-    return conf.get(f"{KEY}.{nameservice}") == Search.HEDGED.value
-
-
 def provider_of(conf: Configuration, nameservice: str) -> ProxyProvider:
     """Returns the provider configured for a nameservice, or for a host that is used in its place.
 

@@ -15,6 +15,7 @@ from hdfsd.kms.client import key_provider
 from hdfsd.namenode.background.file_keys import KeySource, MakeProvider
 from hdfsd.namenode.background.loader import load_in_steps, load_with_settings, replay_local
 from hdfsd.namenode.background.monitors import Monitors
+from hdfsd.namenode.background.retry_cache_loader import RecentCalls
 from hdfsd.namenode.background.storage_repair import StorageRepair
 from hdfsd.namenode.background.storage_scan import StorageScan
 from hdfsd.namenode.calls.admission import Admission
@@ -224,7 +225,11 @@ class NameNodeServer:
         )
         if settings.journal is None:
             seen_txid = storage.read_seen_txid()
+            image_txid = state.applied_txid
             await replay_local(state, local, seen_txid=seen_txid, now_ms=ports.clock.now_ms())
+            calls = RecentCalls(state, ports.clock, settings.retry_cache_expiry_ms)
+            with suppress(OSError):  # The namespace is whole without these edits.
+                await calls.read(LocalReader(ports.disk, storage), image_txid)
             start = Start(state.applied_txid + 1, ports.dice.token(TOKEN_BYTES).hex())
             await record_start(ports.disk, storage, start)
             # A shorter copy of the last segment can be detected only after the replay.
@@ -321,11 +326,7 @@ class NameNodeServer:
             repeat=partial(repeat, state),
             hold=lifecycle.hold,
             audit=audit,
-            routers=(
-                RoutedCalls(settings.ip_proxy_users, settings.audit.separator)
-                if settings.ip_proxy_users
-                else None
-            ),
+            routers=RoutedCalls(settings.ip_proxy_users, settings.audit.separator),
             verify_token=(
                 partial(verify_token, lifecycle, tokens.owner_of) if tokens.is_enabled else None
             ),

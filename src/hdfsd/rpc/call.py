@@ -79,11 +79,13 @@ class Call:
         "context",
         "counts",
         "found",
+        "is_logged",
         "is_long",
         "is_repeated",
         "method",
         "request",
         "retry_count",
+        "routed_id",
         "state_id",
     )
 
@@ -107,6 +109,8 @@ class Call:
         """This and `client_id` identify the call in the retry cache. For a router's call, they are
         those of its client."""
         self.client_id = request.client_id
+        self.routed_id = b""
+        """The id that replaces `client_id` in the retry cache for a router's call."""
         self.retry_count = request.retry_count
         self.state_id = request.state_id
         self.context = request.context
@@ -114,6 +118,8 @@ class Call:
         """Whether the call may outlast its client's time-out (rpc.long_calls)."""
         self.is_repeated = False
         """Whether the call was executed before, so that its reply comes from the retry cache."""
+        self.is_logged = False
+        """Whether an edit records the call for the retry caches of other NameNodes."""
         self.found: object = None
         """The result of the work that the handler returned when it ran before."""
 
@@ -169,11 +175,11 @@ class DirectCall(Call):
         self.caller = caller
         self.method = method
         self.call_id = NO_CALL_ID
-        self.client_id = b""
+        self.client_id = self.routed_id = b""
         self.retry_count = 0
         self.state_id = None
         self.context = b""
-        self.is_repeated = False
+        self.is_repeated = self.is_logged = False
         self.found = None
         self._answer: asyncio.Future[Message] | None = None
 

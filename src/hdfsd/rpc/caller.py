@@ -57,6 +57,8 @@ class Origin(NamedTuple):
     caller: Caller
     client_id: bytes
     call_id: int
+    routed_id: bytes = b""
+    """The client id for the retry cache, if the ids are those of the router's client."""
 
 
 def proven_caller(

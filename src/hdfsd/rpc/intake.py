@@ -27,13 +27,17 @@ from hdfsd.rpc.routes import Routes
 from hdfsd.rpc.runs import Run, Sender
 from hdfsd.security.kerberos.names import PrincipalName
 from hdfsd.wire.messages import rpc_header
-from hdfsd.wire.services import PROTOCOL_META_INFO, RetryClass
+from hdfsd.wire.methods import Memory
+from hdfsd.wire.services import PROTOCOL_META_INFO
 
 DECLINED_MAX = 32
 OFFER_INTERVAL = 8
 """After DECLINED_MAX empty runs of a method in a row, only one in OFFER_INTERVAL is offered to the
 extension. It keeps declining while clients poll for a lock file, for example, and each declined
 offer adds half to the cost of the call."""
+
+ROUTED_MARK = b"clientCallId:"
+"""The part of a caller context that shows that a router names the ids of its client."""
 
 _IN_THE_FRAMES = rpc_header.RpcResponseHeaderProto()
 """The placeholder for the replies of a held run, which are serialised already."""
@@ -128,13 +132,16 @@ class Intake:
             return 1
 
         origin, lookup, may_run = None, None, self.offers_runs
-        if stages.routers is not None and stages.routers.includes(caller):
+        routers, is_cached = stages.routers, method.facts.memory is not Memory.NONE
+        if routers is not None and (
+            (is_cached and ROUTED_MARK in request.context) or routers.includes(caller)
+        ):
             # A router's call counts as that of its client. The next call may be another client's,
             # and the extension would put the router's ids into the retry cache.
-            origin = stages.routers.origin_of(caller, request)
+            origin = routers.origin_of(caller, request)
             caller, events, index = origin.caller, [request], 0
             lookup = None if stages.look_up is None else stages.look_up(caller)
-            may_run = may_run and lookup is None and method.retry is not RetryClass.AT_MOST_ONCE
+            may_run = may_run and lookup is None and not is_cached
 
         if peer.term.has_ended and peer.term.bars(method):
             may_run = False
@@ -145,7 +152,7 @@ class Intake:
 
         call = Call(peer, caller, method, request)
         if origin is not None:
-            _, call.client_id, call.call_id = origin
+            _, call.client_id, call.call_id, call.routed_id = origin
         try:
             outcome = self._dispatcher.dispatch(route, call, None, lookup)
         except Exception as error:  # noqa: BLE001 - outermost: every error of a handler is answered

@@ -80,9 +80,11 @@ class Audit(Protocol):
 
 
 class Routers(Protocol):
-    """The callers that may name the client for which they make a call."""
+    """The callers that name the client for which they make a call."""
 
-    def includes(self, caller: Caller) -> bool: ...
+    def includes(self, caller: Caller) -> bool:
+        """Returns whether the caller may also name its client's address."""
+        ...
 
     def origin_of(self, router: Caller, request: Request) -> Origin: ...
 

@@ -25,6 +25,21 @@ class RetryClass(Enum):
     NONE = "none"
 
 
+class Memory(Enum):
+    """Which NameNodes remember a call, so that its repetition only gets the same reply (P4)."""
+
+    NONE = "none"
+    """A repetition is executed again, and changes no file."""
+    LOCAL = "local"
+    """The call concerns only the NameNode that executes it, and only that process remembers it."""
+    JOURNAL = "journal"
+    """All NameNodes learn the call from the journal. They refuse a repetition that they have
+    forgotten."""
+    LEASE = "lease"
+    """Like JOURNAL, but a forgotten call is executed again: its writer still waits for it, and the
+    lease keeps all others from changing the file."""
+
+
 class Category(Enum):
     """The kind of operation, which decides in which HA states a NameNode accepts a call."""
 
@@ -68,8 +83,10 @@ class Facts(NamedTuple):
     """If set, safe mode refuses the call with this text, in which `{0}` is the request. A handler
     that must check something else first calls `refuse_in_safe_mode` itself."""
     retry: RetryClass = RetryClass.IDEMPOTENT
-    is_cached: bool = False
-    """Whether the retry cache is asked before all other checks, and keeps the handler's reply."""
+    memory: Memory = Memory.NONE
+    answers_repeats: bool = False
+    """Whether the handler asks and fills the retry cache itself. Otherwise the cache is asked
+    before all other checks, and keeps the handler's reply."""
     category: Category = Category.UNCHECKED
     access: Access = Access.HANDLER
     audit: Audit | None = None
@@ -86,15 +103,22 @@ class Facts(NamedTuple):
     waits_for_journal: bool = True
     """Whether the reply is held until all earlier edits are durable."""
 
+    @property
+    def has_cached_reply(self) -> bool:
+        return self.memory is not Memory.NONE and not self.answers_repeats
+
 
 _ONCE = RetryClass.AT_MOST_ONCE
 _SUPERUSER, _ADMINISTRATOR = Access.SUPERUSER, Access.ADMINISTRATOR
 
 _read = partial(Facts, category=Category.READ, read_only=True, coordinated=True)
 _report = partial(Facts, read_only=True)
-_change = partial(Facts, category=Category.WRITE)
-_change_once = partial(_change, retry=_ONCE, is_cached=True)
-_long_admin = partial(Facts, access=_ADMINISTRATOR, keeps_caller_waiting=True)
+_on_active = partial(Facts, category=Category.WRITE)
+_change = partial(_on_active, memory=Memory.JOURNAL)
+_change_once = partial(_change, retry=_ONCE)
+_write = partial(_on_active, memory=Memory.LEASE)
+_local = partial(Facts, memory=Memory.LOCAL)
+_long_admin = partial(_local, access=_ADMINISTRATOR, keeps_caller_waiting=True)
 
 _unranked = partial(Audit, is_ranked=False)
 _LOGGED, _UNRANKED, _IF_DENIED = Audit(), _unranked(), _unranked(only_denied=True)
@@ -128,30 +152,28 @@ CLIENT: Mapping[str, Facts] = {
     "getCurrentEditLogTxid": _read(access=_SUPERUSER, audit=_IF_DENIED),
     "getEditsFromTxid": _read(access=_SUPERUSER, audit=_IF_DENIED),
     # msync only reads, but only the active NameNode has the latest transaction id.
-    "msync": _change(read_only=True, active_only=True),
+    "msync": _on_active(read_only=True, active_only=True),
     # Writing files
     "create": _change_once("Cannot create file{0.src}", audit=_INODE, metric="CreateFileOps"),
-    "append": _change(retry=_ONCE, audit=_SRC, metric="FilesAppended"),
+    "append": _change_once(answers_repeats=True, audit=_SRC, metric="FilesAppended"),
     "truncate": _change("Cannot truncate for {0.src}", audit=_INODE, metric="FilesTruncated"),
     "concat": _change_once("Cannot concat {0.trg}", audit=_LOGGED),
-    "addBlock": _change("Cannot add block to {0.src}", metric="AddBlockOps"),
-    "abandonBlock": _change(),
-    "getAdditionalDatanode": _change(metric="GetAdditionalDatanodeOps"),
-    "complete": _change("Cannot complete file {0.src}"),
-    "fsync": _change("Cannot fsync file {0.src}"),
-    "reportBadBlocks": _change(),
-    "updateBlockForPipeline": _change(),
+    "addBlock": _write("Cannot add block to {0.src}", answers_repeats=True, metric="AddBlockOps"),
+    "abandonBlock": _write(),
+    "getAdditionalDatanode": _on_active(metric="GetAdditionalDatanodeOps"),
+    "complete": _write("Cannot complete file {0.src}"),
+    "fsync": _write("Cannot fsync file {0.src}"),
+    "reportBadBlocks": _on_active(memory=Memory.LOCAL),
+    "updateBlockForPipeline": _on_active(),
     "updatePipeline": _change_once("Pipeline not updated"),
-    "renewLease": _change("Cannot renew lease for {0.clientName}"),
+    "renewLease": _on_active("Cannot renew lease for {0.clientName}"),
     "recoverLease": _change("Cannot recover the lease of {0.src}"),
     # Names and attributes
     "mkdirs": _change("Cannot create directory {0.src}", audit=_INODE),
     "rename": _change_once("Cannot rename {0.src}", audit=_LOGGED, metric="FilesRenamed"),
     "rename2": _change_once("Cannot rename {0.src}", audit=Audit("rename"), metric="FilesRenamed"),
     "delete": _change_once("Cannot delete {0.src}", audit=_LOGGED, metric="DeleteFileOps"),
-    "createSymlink": _change(
-        retry=_ONCE, audit=Audit(src="link", dst="target"), metric="CreateSymlinkOps"
-    ),
+    "createSymlink": _change_once(audit=Audit(src="link", dst="target"), metric="CreateSymlinkOps"),
     "setPermission": _change("Cannot set permission for {0.src}", audit=_INODE),
     "setOwner": _change("Cannot set owner for {0.src}", audit=_INODE),
     "setTimes": _change("Cannot set times {0.src}", audit=_INODE),
@@ -202,7 +224,7 @@ CLIENT: Mapping[str, Facts] = {
         audit=Audit("computeSnapshotDiff"), metric="SnapshotDiffReportOps"
     ),
     # Caching
-    "addCachePool": _change(retry=_ONCE, audit=_LOGGED),
+    "addCachePool": _change_once(audit=_LOGGED),
     "modifyCachePool": _change_once(
         "Cannot modify cache pool{0.info.poolName}", access=_ADMINISTRATOR, audit=_LOGGED
     ),
@@ -219,7 +241,9 @@ CLIENT: Mapping[str, Facts] = {
     "getErasureCodingPolicy": _read(audit=_unranked(src="src")),
     "getErasureCodingCodecs": _read(audit=_UNRANKED),
     "getECTopologyResultForPolicies": _report(access=_SUPERUSER, audit=_UNRANKED),
-    "addErasureCodingPolicies": _change(retry=_ONCE, access=_ADMINISTRATOR, audit=_UNRANKED),
+    "addErasureCodingPolicies": _change_once(
+        answers_repeats=True, access=_ADMINISTRATOR, audit=_UNRANKED
+    ),
     "removeErasureCodingPolicy": _change_once(
         "Cannot remove erasure coding policy {0.ecPolicyName}",
         access=_ADMINISTRATOR,
@@ -249,7 +273,7 @@ CLIENT: Mapping[str, Facts] = {
     "listEncryptionZones": _read(access=_SUPERUSER, audit=_UNRANKED),
     "listReencryptionStatus": _read(access=_SUPERUSER, audit=_UNRANKED),
     # Delegation tokens
-    "getDelegationToken": _change(audit=_UNRANKED),
+    "getDelegationToken": _change(answers_repeats=True, audit=_UNRANKED),
     "renewDelegationToken": _change(audit=_UNRANKED),
     "cancelDelegationToken": _change(audit=_UNRANKED),
     # Administration
@@ -260,12 +284,12 @@ CLIENT: Mapping[str, Facts] = {
     "getDatanodeReport": _report(access=_SUPERUSER, audit=Audit("datanodeReport")),
     "getDatanodeStorageReport": _report(access=_SUPERUSER, audit=_LOGGED),
     "getSlowDatanodeReport": _report(audit=Audit("slowDataNodesReport")),
-    "setSafeMode": Facts(audit=_UNRANKED),
-    "restoreFailedStorage": Facts(audit=_UNRANKED),
-    "setBalancerBandwidth": Facts(audit=_LOGGED),
+    "setSafeMode": _local(audit=_UNRANKED),
+    "restoreFailedStorage": _local(audit=_UNRANKED),
+    "setBalancerBandwidth": _local(audit=_LOGGED),
     "upgradeStatus": Facts(),
-    "rollingUpgrade": _change(audit=_UNRANKED),
-    "rollEdits": Facts(
+    "rollingUpgrade": _change(answers_repeats=True, audit=_UNRANKED),
+    "rollEdits": _local(
         category=Category.JOURNAL, access=_ADMINISTRATOR, audit=Audit("rollEditLog")
     ),
     "saveNamespace": _long_admin(retry=_ONCE, audit=_LOGGED),
@@ -289,7 +313,7 @@ NAMENODE: Mapping[str, Facts] = {
     "getEditLogManifest": _peer(category=Category.READ),
     "getBlocks": _peer("Cannot execute getBlocks", category=Category.READ, read_only=True),
     "getBlockKeys": _peer(category=Category.READ),
-    "getNextSPSPath": _change(retry=_ONCE, access=_SUPERUSER),
+    "getNextSPSPath": _on_active(retry=_ONCE, access=_SUPERUSER),
     "registerSubordinateNamenode": _checkpoint(),
     "startCheckpoint": _checkpoint(retry=_ONCE, keeps_caller_waiting=True),
     "endCheckpoint": _checkpoint(retry=_ONCE),

@@ -195,8 +195,10 @@ class NameNode:
         state, now_ms = self.state, self.site.clock.now_ms()
         edits = self.site.journal.after(state.applied_txid - 20)
         for op, txid in codec.iter_ops(edits, NAMENODE_LAYOUT_VERSION, 0):
-            if txid <= state.applied_txid:
-                state.recall(op, txid, now_ms)
+            if txid <= state.applied_txid and (
+                found := state.replayed_calls.completed_by(op, txid)
+            ):
+                state.recall(found, op, now_ms)
 
     def clean_up_a_little(self) -> None:
         steps = self.state.free_waiting()

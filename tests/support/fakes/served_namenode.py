@@ -71,7 +71,7 @@ class ServedNameNode(HandlerRig):
             runs={key: partial(self._counted, key[1], one) for key, one in handlers.items()},
             repeat=partial(repeat, self.state),
             audit=stage,
-            routers=RoutedCalls(users) if (users := self.settings.ip_proxy_users) else None,
+            routers=RoutedCalls(self.settings.ip_proxy_users),
             run_key=run_key,
             runs_mix_users=True,
         )

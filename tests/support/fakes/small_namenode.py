@@ -10,6 +10,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import count
 from types import SimpleNamespace
 from typing import Any, TypeVar
 
@@ -20,6 +21,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog import codec
 from hdfsd.editlog.ops import EditOp
+from hdfsd.editlog.receipts import CallReader, receipt_in
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.background.monitors import Monitors
@@ -113,6 +115,10 @@ class FrameLog:
     def ops(self) -> list[EditOp]:
         return [op for frame in self.frames for op, _ in codec.iter_ops(frame)]
 
+    def changes(self) -> list[EditOp]:
+        """The ops without the receipts of calls."""
+        return [op for op in self.ops() if receipt_in(op) is None]
+
 
 class RecordedImages:
     """Implements what ClientAdmin needs of namenode.background.image_saver, and records its
@@ -136,22 +142,29 @@ class RecordedImages:
         return TxId(41)
 
 
+_call_ids = count(1_000_000)
+
+
 def call(
     method: str = "getFileInfo",
     user: str = "hdfs",
     *,
-    call_id: int = 7,
+    call_id: int | None = None,
     retry_count: int = 0,
     client_id: bytes = CLIENT,
     address: str = "10.0.0.1",
     protocol: str = CLIENT_PROTOCOL,
 ) -> Any:
-    """The attributes of a call that handlers use."""
+    """The attributes of a call that handlers use. Without `call_id`, it gets an unused one."""
     return SimpleNamespace(
         caller=Caller(user, None, address),
         client_id=client_id,
-        call_id=call_id,
+        routed_id=b"",
+        call_id=next(_call_ids) if call_id is None else call_id,
         retry_count=retry_count,
+        may_be_retry=retry_count > 0,
+        is_repeated=False,
+        is_logged=False,
         found=None,
         term=Term(),
         method=PROTOCOLS[protocol].methods[method],
@@ -230,6 +243,13 @@ class HandlerRig:
         for op in self.log.ops():
             now_ms = other.clock.now_ms()
             other.state.replay(op, TxId(other.state.applied_txid + 1), now_ms)
+
+    def recall_into(self, other: HandlerRig) -> None:
+        """Gives `other` the calls of all transactions here, as a start from an image does."""
+        calls = CallReader()
+        for txid, op in enumerate(self.log.ops(), 1):
+            if (found := calls.completed_by(op, txid)) is not None:
+                other.state.recall(found, op, other.clock.now_ms())
 
     # --- DataNodes ---
 
@@ -485,10 +505,11 @@ def on_virtual_time(
 
 
 def mkdirs(made: LivingNameNode, path: str) -> None:
+    """Logs one edit for each new directory: the call has no ids, so it needs no receipt."""
     request = client_namenode.MkdirsRequestProto(
         src=path, masked=acl.FsPermissionProto(perm=0o755), createParent=True
     )
-    made.client.mkdirs(request, call("mkdirs"))
+    made.client.mkdirs(request, call("mkdirs", client_id=b""))
 
 
 def exists(made: LivingNameNode, path: str) -> bool:

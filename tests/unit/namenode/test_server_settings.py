@@ -92,7 +92,7 @@ def test_downloads_keep_to_their_bandwidths() -> None:
         assert cluster.server is not None
         await cluster.server.lifecycle.images.roll_edits()
         image = "getimage=1&txid=0"
-        queries = (image, f"{image}&bootstrapstandby=true", "getedit=1&startTxId=1&endTxId=3")
+        queries = (image, f"{image}&bootstrapstandby=true", "getedit=1&startTxId=1&endTxId=4")
         found = [await download(cluster, f"/imagetransfer?{query}") for query in queries]
         assert found[0][0] == found[1][0]
         return [(len(body), taken_s) for body, taken_s in found]
@@ -136,7 +136,7 @@ def test_without_the_retry_cache_a_repeated_call_is_executed_again(enabled: bool
         await made.lifecycle.start()
         mkdirs(made, "/d")
         request = client_namenode.DeleteRequestProto(src="/d", recursive=True)
-        replies: Any = [made.client.delete(request, call("delete")) for _ in range(2)]
+        replies: Any = [made.client.delete(request, call("delete", call_id=7)) for _ in range(2)]
         return [reply.result for reply in replies]
 
     keys = {"dfs.namenode.enable.retrycache": str(enabled)}

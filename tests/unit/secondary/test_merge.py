@@ -71,9 +71,10 @@ def test_transactions_in_the_image_are_skipped() -> None:
     count = len(frames)
     between = image(rig, count)
     mkdirs(rig, "/more")
-    segment_around = of(HEADER + b"".join(rig.log.frames), count + 1)
+    last_txid = rig.log.last_txid
+    segment_around = of(HEADER + b"".join(rig.log.frames), last_txid)
     found = b"".join(merged(INFO, "/image", lambda: between, [segment_around], ""))
-    assert found == image(rig, count + 1)
+    assert found == image(rig, last_txid)
 
 
 def test_a_segment_that_ends_too_early_is_refused() -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.wire import methods
-from hdfsd.wire.methods import Category, RetryClass
+from hdfsd.wire.methods import Category, Memory
 from hdfsd.wire.services import (
     CLIENT_PROTOCOL,
     NAMENODE_PROTOCOL,
@@ -25,7 +25,8 @@ def test_every_method_that_the_ha_state_may_refuse_has_a_row() -> None:
 def test_a_row_is_consistent(method: Method) -> None:
     facts = method.facts
     assert "{" not in facts.safe_mode.format(method.request())
-    assert not facts.is_cached or facts.retry is RetryClass.AT_MOST_ONCE
+    assert facts.memory is Memory.NONE or not facts.read_only
+    assert facts.memory is not Memory.NONE or not facts.answers_repeats
     assert facts.read_only or not (facts.coordinated or facts.active_only)
     assert not facts.coordinated or facts.category is Category.READ
     if facts.audit is not None:

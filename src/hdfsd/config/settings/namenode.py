@@ -38,7 +38,6 @@ from hdfsd.config.protection.block_tokens import BlockTokenSettings
 from hdfsd.config.protection.delegation_tokens import DelegationTokenSettings
 from hdfsd.config.protection.key_provider import KeyProviderSettings
 from hdfsd.config.protection.znode_owners import ZnodeOwners
-from hdfsd.config.proxy_providers import is_hedged
 from hdfsd.config.replicas.blocks import BlockSettings
 from hdfsd.config.replicas.caching import CachingSettings
 from hdfsd.config.settings.audit import AuditSettings
@@ -473,9 +472,6 @@ class NameNodeSettings:
             webhdfs=WebHdfsSettings.from_configuration(conf),
             **keyed_values(cls, conf),
         )
-        if is_hedged(conf, nameservice):
-            # Hadoop's client does not withdraw a retry that another NameNode has answered (P4).
-            found = replace(found, retry_hold_ms=0)
         return found.with_sizes(sizes_for(plain_rules=found.plain_rules))
 
 

@@ -28,6 +28,7 @@ from hdfsd.base.ids import TxId
 from hdfsd.config.sizes import Sizes
 from hdfsd.editlog import codec
 from hdfsd.editlog.ops import EditOp, StartLogSegmentOp, TimesOp
+from hdfsd.editlog.receipts import CallReader, receipt_in
 from hdfsd.namenode.state.state import RETRY_ENTRIES_MAX, NameNodeState
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.journal import JournalReader
@@ -59,12 +60,13 @@ class RecentCalls:
         NameNode has recovered the journal to take over. Raises like `load_recent_calls`."""
         now_ms = self._clock.now_ms()
         if self._expiry_ms is None:
-            await self._read(reader, self._state.applied_txid)
+            await self.read(reader, self._state.applied_txid)
             self._expiry_ms = now_ms + self._life_ms
         elif is_recovered and self._unread_txid is not None and now_ms < self._expiry_ms:
-            await self._read(reader, self._unread_txid)
+            await self.read(reader, self._unread_txid)
 
-    async def _read(self, reader: JournalReader, last_txid: TxId) -> None:
+    async def read(self, reader: JournalReader, last_txid: TxId) -> None:
+        """Restores the calls up to this transaction."""
         unread: list[TxId] = []
         count = await load_recent_calls(
             self._state,
@@ -153,14 +155,19 @@ async def _restore_chunk(
     next_txid, end_txid = txids
     oldest_ms: int | None = None
     rolls = 0
-    while next_txid < end_txid:
-        chunk = await reader.edits(next_txid, end_txid - next_txid)
+    # A receipt counts only with the edit after it, which may be the first one to be replayed.
+    is_at_end = end_txid > state.applied_txid
+    calls = state.replayed_calls if is_at_end else CallReader()
+    while next_txid < end_txid or (next_txid == calls.awaited_txid and not is_at_end):
+        chunk = await reader.edits(next_txid, max(1, end_txid - next_txid))
         where = f"the journal's transactions from {next_txid}"
         if not chunk.count:
             raise RetriableError(f"{where} are not known to be durable")
         for op, txid in codec.iter_ops(chunk.data, chunk.layout_version, 0, where):
+            if next_txid <= txid < end_txid or (txid == calls.awaited_txid and not is_at_end):
+                if (call := calls.completed_by(op, txid)) is not None:
+                    state.recall(call, op, now_ms)
             if next_txid <= txid < end_txid:
-                state.recall(op, TxId(txid), now_ms)
                 rolls += type(op) is StartLogSegmentOp
                 oldest_ms = _time_of(op) if oldest_ms is None else oldest_ms
         next_txid = TxId(chunk.last_txid + 1)
@@ -171,4 +178,6 @@ def _time_of(op: EditOp) -> int | None:
     """Returns the wall time of a call in milliseconds, or None if the edit does not contain it."""
     if isinstance(op, TimesOp):
         return None  # A client has chosen the times in this edit.
+    if (receipt := receipt_in(op)) is not None:
+        return receipt.wall_ms
     return getattr(op, "timestamp", None) or getattr(op, "mtime", None)

@@ -8,7 +8,7 @@ import logging
 from collections import deque
 from collections.abc import Generator
 
-from hdfsd.base.errors import InvalidToken, IOFault, RetriableError
+from hdfsd.base.errors import AccessControl, InvalidToken, IOFault, RetriableError
 from hdfsd.base.priorities import Priority
 from hdfsd.base.tokens import DelegationTokenIdentifier, Token
 from hdfsd.config.protection.delegation_tokens import DelegationTokenSettings
@@ -16,11 +16,14 @@ from hdfsd.config.protection.token_signing import TokenSigning
 from hdfsd.editlog import ops
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state.background_work import run_in_steps
+from hdfsd.namenode.state.write_replies import token_issued
 from hdfsd.ports.login import Login
+from hdfsd.rpc.call import Call
 from hdfsd.rpc.caller import Caller
 from hdfsd.security.sasl import AuthMethod, TokenOwner
 from hdfsd.security.tokens.delegation import SCAN_INTERVAL_MS, TokenLifetimes, TokenRules
 from hdfsd.security.tokens.encoding import HDFS_KIND, parse_identifier
+from hdfsd.wire.messages import security
 
 log = logging.getLogger(__name__)
 
@@ -55,11 +58,14 @@ class DelegationTokens:
         """Applies the rules for user names. Raises NoMatchingRule."""
         return self._login.short_name(name) if self._login is not None and name else name
 
-    def issue(self, caller: Caller, renewer: str) -> Token | None:
+    def issue(self, call: Call, renewer: str) -> Token | None:
         """Returns a new token of the caller, or None if tokens are not in use."""
         if not self.is_enabled:
             return None
-        context = self._context
+        context, caller = self._context, call.caller
+        earlier: security.GetDelegationTokenResponseProto | None = context.earlier(call)
+        if earlier is not None:
+            return self._issued_again(parse_identifier(earlier.token.identifier), caller)
         context.refuse_in_safe_mode("Cannot issue delegation token")
         self._require_kerberos(caller, "issued")
         self._roll_key()
@@ -69,25 +75,36 @@ class DelegationTokens:
             caller.full_real_name or "",
             context.clock.wall_ms(),
         )
-        context.commit([ops.GetDelegationTokenOp(identifier, expiry)])
+        context.commit_call(call, [ops.GetDelegationTokenOp(identifier, expiry)])
+        context.remember(call, token_issued(identifier))
         context.state.edit_counts.tokens_issued += 1
         return self._rules.signed(identifier)
 
-    def renew(self, caller: Caller, token: Token) -> int:
-        """Returns the token's new expiry."""
-        context = self._context
+    def _issued_again(self, identifier: DelegationTokenIdentifier, caller: Caller) -> Token:
+        """Signs the token of a repeated call, unless somebody else has used that call's ids."""
+        self._require_kerberos(caller, "issued")
+        names = caller.full_name, caller.full_real_name or ""
+        if names != (identifier.owner, identifier.real_user):
+            raise AccessControl(f"{caller.full_name} repeats another user's request for a token")
+        if identifier.master_key_id not in self._rules.state.delegation_keys:
+            raise InvalidToken("The token of this call has been cancelled")
+        return self._rules.signed(identifier)
+
+    def renew(self, call: Call, token: Token) -> security.RenewDelegationTokenResponseProto:
+        context, caller = self._context, call.caller
         context.refuse_in_safe_mode("Cannot renew delegation token")
         self._require_kerberos(caller, "renewed")
         identifier, expiry = self._rules.renewal(token, caller.user, context.clock.wall_ms())
-        context.commit([ops.RenewDelegationTokenOp(identifier, expiry)])
+        reply = security.RenewDelegationTokenResponseProto(newExpiryTime=expiry)
+        context.commit_call(call, [ops.RenewDelegationTokenOp(identifier, expiry)], reply)
         context.state.edit_counts.tokens_renewed += 1
-        return expiry
+        return reply
 
-    def cancel(self, caller: Caller, token: Token) -> None:
-        context = self._context
+    def cancel(self, call: Call, token: Token) -> None:
+        context, caller = self._context, call.caller
         context.refuse_in_safe_mode("Cannot cancel delegation token")
         identifier = self._rules.cancellation(token, caller.full_name, caller.user)
-        context.commit([ops.CancelDelegationTokenOp(identifier)])
+        context.commit_call(call, [ops.CancelDelegationTokenOp(identifier)])
         context.state.edit_counts.tokens_cancelled += 1
         self._forget_durable()
         self._cancelled.append((context.state.applied_txid, identifier))

@@ -6,14 +6,15 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Concatenate, ParamSpec, TypeVar, cast
 
-from hdfsd.base.errors import IOFault, RemoteFault, RetriableError, SafeModeFault
+from hdfsd.base.errors import IOFault, NotReplicatedYet, RemoteFault, RetriableError, SafeModeFault
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.editlog.ops import NO_CALL_ID, NO_CLIENT_ID, EditOp
+from hdfsd.editlog.receipts import Outcome, Receipt, encode_error, op_of
 from hdfsd.namenode.calls.block_access import BlockAccess
 from hdfsd.namenode.calls.rack_lookups import RackLookups
 from hdfsd.namenode.state.allowed_calls import RULES, refusal
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namenode.state.write_replies import Created, unpacked
+from hdfsd.namenode.state.write_replies import Created, packed, unpacked
 from hdfsd.namespace.checks import permission
 from hdfsd.namespace.checks.permission import Principal
 from hdfsd.namespace.mutate import RequestInfo
@@ -21,12 +22,15 @@ from hdfsd.namespace.state.tree import Namespace
 from hdfsd.ports.clock import Clock
 from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.repeats import CLIENT_ID_BYTES
+from hdfsd.rpc.retry import is_answer
 from hdfsd.rpc.server import Call
 from hdfsd.wire.messages import Message, hdfs
-from hdfsd.wire.methods import Category
+from hdfsd.wire.methods import Category, Memory, RetryClass
 
 R = TypeVar("R", bound=Message)
+A = TypeVar("A", bound=Message | None)
 P = ParamSpec("P")
+_JOURNALED = (Memory.JOURNAL, Memory.LEASE)
 
 
 class HandlerContext:
@@ -119,6 +123,17 @@ class HandlerContext:
         """Applies and logs the ops. Replies from now on are held until the ops are durable (P6)."""
         self.state.commit(ops, self.clock.now_ms())
 
+    def commit_call(self, call: Call, ops: Sequence[EditOp], reply: Message | None = None) -> None:
+        """Commits the ops that complete a call, together with its ids (P4). `reply` is needed if it
+        says more than that the call has succeeded, and does not follow from the last op."""
+        if not ops:
+            return
+        if call.routed_id or not getattr(ops[-1], "client_id", NO_CLIENT_ID):
+            if (receipt := self._receipt(call, Outcome.CHANGED, _content(reply))) is not None:
+                ops = (*ops[:-1], op_of(receipt), ops[-1])
+        self.commit(ops)
+        call.is_logged = True
+
     def change(
         self,
         call: Call,
@@ -127,8 +142,8 @@ class HandlerContext:
         **options: P.kwargs,
     ) -> None:
         """Commits the ops that a function of `namespace.mutate` returns for these arguments."""
-        state, request = self.state, self.request(call)
-        state.commit(decide(state.namespace, request, *arguments, **options), request.lease_ms)
+        ops = decide(self.state.namespace, self.request(call), *arguments, **options)
+        self.commit_call(call, ops)
 
     def change_once(
         self,
@@ -139,7 +154,7 @@ class HandlerContext:
         in_safe_mode: str,
         operation: str = "",
     ) -> R:
-        """Checks and commits an at-most-once call whose handler may have waited for something (P4).
+        """Checks and commits a call whose handler may have waited for something (P4).
 
         `answer` is the reply, and `in_safe_mode` is the beginning of the error in safe mode. If
         `operation` is set, only administrators may make the call, and their refusal uses that name.
@@ -150,37 +165,97 @@ class HandlerContext:
         if operation:
             self.require_administrator(call.caller, operation)
         self.refuse_in_safe_mode(in_safe_mode)
-        self.commit(change(self.state.namespace, self.request(call)))
-        return self.remember(call, answer)
+        try:
+            self.change(call, change)
+        except RemoteFault as error:
+            self.note_refusal(call, error)
+            raise
+        return self.conclude(call, answer)
 
-    def remember(self, call: Call, answer: R) -> R:
-        """Keeps the answer to an at-most-once call, for its retry (P4)."""
-        self.state.remember(call.client_id, call.call_id, answer, self.clock.now_ms())
+    def conclude(self, call: Call, reply: R) -> R:
+        """Keeps the reply for a repetition of the call. A call that has changed nothing is logged
+        too, because its repetition might change something (P4)."""
+        if call.is_repeated:
+            return reply
+        if not call.is_logged:
+            self._log_outcome(call, Outcome.UNCHANGED, _content(reply))
+        return self.remember(call, reply)
+
+    def note_refusal(self, call: Call, error: RemoteFault) -> None:
+        """Keeps the error that ends a retried call. An earlier attempt may still be on its way to
+        another NameNode, and must not succeed there after the client has gone on (P4)."""
+        if call.is_repeated or call.is_logged or not call.may_be_retry:
+            return
+        is_passing = error.awaits_removal or isinstance(error, NotReplicatedYet | SafeModeFault)
+        if is_passing or not is_answer(error, call.method.retry):
+            return
+        if (receipt := self._log_outcome(call, Outcome.REFUSED, encode_error(error))) is not None:
+            self.state.retry.add(receipt.client_id, call.call_id, receipt, self.clock.now_ms())
+
+    def _log_outcome(self, call: Call, outcome: Outcome, reply: bytes) -> Receipt | None:
+        """Logs a call without edits of its own, if its method and this NameNode's state allow."""
+        if call.method.facts.memory not in _JOURNALED or not self.state.is_serving:
+            return None
+        if (receipt := self._receipt(call, outcome, reply)) is not None:
+            self.commit([op_of(receipt)])
+            call.is_logged = True
+        return receipt
+
+    def _receipt(self, call: Call, outcome: Outcome, reply: bytes) -> Receipt | None:
+        """Returns None if the call has no ids, or if the site has turned the retry cache off."""
+        client_id = call.routed_id or call.client_id
+        if len(client_id) != CLIENT_ID_BYTES or call.call_id < 0 or not self.state.retry.life_ms:
+            return None
+        return Receipt(client_id, call.call_id, self.clock.wall_ms(), outcome, reply)
+
+    def remember(self, call: Call, answer: A) -> A:
+        """Keeps the answer to a call in this NameNode's retry cache. None records only that the
+        call was executed."""
+        kept = None if answer is None else packed(answer)
+        client_id = call.routed_id or call.client_id
+        self.state.retry.add(client_id, call.call_id, kept, self.clock.now_ms())
         return answer
 
     def earlier(self, call: Call, rebuild: Callable[[], R] | None = None) -> R | None:
-        """Returns the reply to this call if it was executed before, here or on the previous active
-        NameNode.
+        """Returns the reply to this call, or raises its error, if it was executed before, here or
+        on a previous active NameNode.
 
         For most calls, the journal records only that they succeeded. `rebuild` makes the reply to
-        such a call. Raises IOFault if a call of another method had the same ids.
+        such a call. Raises IOFault if a call of another method had the same ids, or if the call is
+        too old to tell.
         """
-        entry = self.state.retry.find(call.client_id, call.call_id, self.clock.now_ms())
+        retry, method, now_ms = self.state.retry, call.method, self.clock.now_ms()
+        client_id = call.routed_id or call.client_id
+        entry = retry.find(client_id, call.call_id, now_ms)
+        if entry is None and call.routed_id and method.retry is RetryClass.AT_MOST_ONCE:
+            # Hadoop's NameNode logs only the client's own id.
+            entry = retry.find(call.client_id, call.call_id, now_ms)
         if entry is None:
+            may_be_old = call.may_be_retry and method.facts.memory is Memory.JOURNAL
+            if may_be_old and retry.may_have_forgotten(client_id, call.call_id):
+                call.is_repeated = True
+                raise IOFault(
+                    f"The NameNode no longer knows whether an earlier attempt of this {method.name}"
+                    " has taken effect, and does not repeat it. Check the result"
+                )
             return None
+        call.is_repeated = True
         answer: Message | None
         if isinstance(entry.answer, Created):
             answer = entry.answer.answer()
+        elif isinstance(entry.answer, Receipt):
+            if entry.answer.outcome is Outcome.REFUSED:
+                raise entry.answer.error
+            answer = method.response.FromString(entry.answer.reply)
         elif entry.answer is None:
             answer = rebuild() if rebuild is not None else None
         else:
             answer = unpacked(entry.answer)
-        if not isinstance(answer, call.method.response):
+        if not isinstance(answer, method.response):
             raise IOFault(
-                f"{call.method.name} has the call id {call.call_id} of an earlier call of another"
+                f"{method.name} has the call id {call.call_id} of an earlier call of another"
                 " kind: a client must give each call its own"
             )
-        call.is_repeated = True
         return cast(R, answer)
 
     # --- blocks on the wire ---
@@ -192,6 +267,11 @@ class HandlerContext:
             generationStamp=block.gen_stamp,
             numBytes=block.num_bytes,
         )
+
+
+def _content(reply: Message | None) -> bytes:
+    """Returns a reply as a receipt holds it: empty if it only confirms success."""
+    return b"" if reply is None or getattr(reply, "result", False) else reply.SerializeToString()
 
 
 def block_of(extended: hdfs.ExtendedBlockProto) -> Block:

@@ -69,6 +69,9 @@ _CHANGES = (
 )
 _SUCCESSES = {
     "create": packed(client_namenode.CreateResponseProto()),
+    "complete": packed(client_namenode.CompleteResponseProto(result=True)),
+    "mkdirs": packed(client_namenode.MkdirsResponseProto(result=True)),
+    "setPermission": packed(client_namenode.SetPermissionResponseProto()),
     "delete": packed(client_namenode.DeleteResponseProto(result=True)),
     "rename": packed(client_namenode.RenameResponseProto(result=True)),
     "rename2": packed(client_namenode.Rename2ResponseProto()),
@@ -90,8 +93,8 @@ class Writing:
     address: str
     retry: object
     success: bytes | None
-    """The entry of a deletion or rename in the retry cache. The fields of a reply to `create` are
-    appended to it."""
+    """The entry of a call in the retry cache. The fields of a reply to `create` are appended to
+    it."""
     has_room: Callable[[int, list[int], int | None], bool] | None
     """Whether quotas allow more usage in a directory; None if there are no quotas."""
     last_txid: int

@@ -1,9 +1,13 @@
-"""Core. Finds the client for which a router makes a call (dfs.namenode.ip-proxy-users).
+"""Core. Finds the client for which a router makes a call.
 
 A router names its client in the caller context: `clientIp:IP,clientPort:PORT,clientId:HEX,
 clientCallId:NUMBER`. The client's ids stay the same when it repeats a call through another router,
-so the retry cache needs them (P4). Source: Hadoop's NameNode.getClientIdAndCallId and
-getClientMachine.
+so the retry cache needs them (P4). Every caller may name them, because it chooses its ids anyway.
+Only the users in dfs.namenode.ip-proxy-users may name the address. Source: Hadoop's
+NameNode.getClientIdAndCallId and getClientMachine.
+
+A router may make several calls for one call of its client, such as `mkdirs` before `create`, or one
+for each destination of a mount. A checksum of the request in the client id tells them apart.
 """
 
 from __future__ import annotations
@@ -13,7 +17,9 @@ from collections.abc import Collection
 from dataclasses import replace
 from functools import lru_cache
 from ipaddress import ip_address
+from zlib import crc32
 
+from hdfsd.namenode.state.retry_cache import PART_BYTES
 from hdfsd.rpc.caller import Caller, Origin
 from hdfsd.rpc.connection import Request
 from hdfsd.rpc.frames import CALL_ID_MAX
@@ -27,7 +33,7 @@ _CALL_ID = re.compile("[0-9]{1,10}")
 
 
 class RoutedCalls:
-    """The stage of the dispatcher that trusts the listed users (rpc.policy.Routers)."""
+    """The stage of the dispatcher that reads the contexts of routers (rpc.policy.Routers)."""
 
     def __init__(self, users: Collection[str], separator: str = ",") -> None:
         self._users = frozenset(users)
@@ -44,12 +50,15 @@ class RoutedCalls:
         """Returns the client of a router's call. The router's own address or ids remain where the
         context has no valid ones, as in the calls that a router makes for itself."""
         fields = self._fields(request.context)
-        caller = _calling_from(router, router.port, fields.get("clientIp", ""))
+        address = fields.get("clientIp", "") if self.includes(router) else ""
+        caller = _calling_from(router, router.port, address) if address else router
         client_id, call_id = fields.get("clientId", ""), fields.get("clientCallId", "")
         # One id of the client with one of the router could match the entry of another call.
         has_ids = _CLIENT_ID.fullmatch(client_id) and _CALL_ID.fullmatch(call_id)
         if has_ids and int(call_id) <= CALL_ID_MAX:
-            return Origin(caller, bytes.fromhex(client_id), int(call_id))
+            own_id = bytes.fromhex(client_id)
+            part = crc32(request.parameter or b"", crc32(request.header)).to_bytes(PART_BYTES)
+            return Origin(caller, own_id, int(call_id), part + own_id[PART_BYTES:])
         return Origin(caller, request.client_id, request.call_id)
 
     def _fields(self, context: bytes) -> dict[str, str]:

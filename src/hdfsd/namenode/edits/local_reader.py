@@ -50,6 +50,10 @@ class LocalReader:
         ]
         return journal_content.manifest(infos, since_txid, in_progress_ok)
 
+    async def newest_txid(self) -> TxId:
+        """Returns the last transaction of the finalized segments."""
+        return TxId(max((s.last_txid or 0 for s, _ in self._storage.segments(TxId(1))), default=0))
+
     async def edits(self, since_txid: TxId, max_txns: int = 5000) -> EditsChunk:
         """Reads at most `max_txns` transactions from one segment. Raises CorruptData if the
         directories no longer hold `since_txid`."""

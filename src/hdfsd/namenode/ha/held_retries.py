@@ -19,6 +19,7 @@ from hdfsd.rpc.call import Call
 from hdfsd.rpc.client import RpcClient
 from hdfsd.storage.journal_members import MISSES_JOURNALS, details_in
 from hdfsd.wire.messages import ha_service
+from hdfsd.wire.methods import Memory
 
 log = logging.getLogger(__name__)
 
@@ -52,6 +53,8 @@ class HeldRetries:
 
     def hold(self, call: Call) -> asyncio.Future[bool] | None:
         """Returns a future that says whether to serve the call, or None to refuse it now."""
+        if call.method.facts.memory is Memory.LOCAL:
+            return None  # The journal would not show that another NameNode has answered a copy.
         if not self._wait.admit(
             call.retry_count,
             held=len(self._held),

@@ -67,7 +67,7 @@ class ClientService:
             ClientAdmin(context, images, upgrade, rolling_upgrade),
             ClientDataNodes(context, files or OperatorFiles()),
             ClientEvents(context, events),
-            ClientTokens(tokens or DelegationTokens(context)),
+            ClientTokens(context, tokens or DelegationTokens(context)),
             ClientCaching(context, groups_of),
             ClientErasureCoding(context),
             ClientZones(context, file_keys, reencrypter),

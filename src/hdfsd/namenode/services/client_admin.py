@@ -113,14 +113,16 @@ class ClientAdmin:
         context.require_administrator(call.caller, _ROLLING_OPERATIONS[request.action])
         if upgrade is None:
             raise IOFault("Rolling upgrades belong to the NameNode, not to its BackupNode")
+        reply = client_namenode.RollingUpgradeResponseProto
         if request.action == client_namenode.QUERY:
             context.require_category(Category.READ)
-            info = upgrade.info()
-        else:
-            context.require_category(Category.WRITE)
-            starts = request.action == client_namenode.START
-            info = await (upgrade.prepare if starts else upgrade.finalize)(context)
-        return client_namenode.RollingUpgradeResponseProto(rollingUpgradeInfo=info)
+            return reply(rollingUpgradeInfo=upgrade.info())
+        if (earlier := context.earlier(call, reply)) is not None:
+            return earlier
+        context.require_category(Category.WRITE)
+        starts = request.action == client_namenode.START
+        info = await (upgrade.prepare if starts else upgrade.finalize)(context, call)
+        return context.conclude(call, reply(rollingUpgradeInfo=info))
 
     def restore_failed_storage(
         self, request: client_namenode.RestoreFailedStorageRequestProto, call: Call

@@ -112,7 +112,7 @@ class ClientFiles:
         if namespace.zones and self._file_keys is not None:
             versions = request.cryptoProtocolVersion
             new = new._replace(crypto_versions=versions, take_key=self._file_keys.take)
-        plan = self._carry_out(lambda: mutate.create(namespace, who, new, blocks.status))
+        plan = self._carry_out(call, lambda: mutate.create(namespace, who, new, blocks.status))
         answer = client_namenode.CreateResponseProto()
         query.status_by_id(namespace, cast(ops.AddOp, plan.ops[-1]).inode_id, answer.fs)
         return answer
@@ -130,7 +130,8 @@ class ClientFiles:
         client = (request.clientName, call.caller.address)
         new_block = bool(request.flag & client_namenode.NEW_BLOCK)
         plan = self._carry_out(
-            lambda: mutate.append(namespace, who, request.src, client, new_block, blocks.status)
+            call,
+            lambda: mutate.append(namespace, who, request.src, client, new_block, blocks.status),
         )
         answer = appended(cast(ops.AppendOp, plan.ops[-1]), namespace, blocks)
         return self._append_reply(context.remember(call, answer), request, call)
@@ -163,9 +164,10 @@ class ClientFiles:
         namespace, blocks = context.state.namespace, context.state.blocks
         copies = not context.state.upgrade_finalized or ways_back.copies_on_truncate(namespace)
         plan = self._carry_out(
+            call,
             lambda: mutate.truncate(
                 namespace, who, request.src, client, request.newLength, blocks.status, copies=copies
-            )
+            ),
         )
         return client_namenode.TruncateResponseProto(result=plan.result)
 
@@ -176,7 +178,7 @@ class ClientFiles:
         return client_namenode.ConcatResponseProto()
 
     @restated_in("writes::handle")
-    def _carry_out(self, make_plan: Callable[[], mutate.EditPlan]) -> mutate.EditPlan:
+    def _carry_out(self, call: Call, make_plan: Callable[[], mutate.EditPlan]) -> mutate.EditPlan:
         """Commits the edits of a plan, starts its block recovery, and raises its failure. If the
         plan only releases an expired lease, this continues with a new plan."""
         context = self._context
@@ -184,7 +186,12 @@ class ClientFiles:
             plan = make_plan()
             if plan.ops and isinstance(plan.ops[0], ops.AppendOp):
                 discarded_history.require_cut(context.state, plan.ops[0].path)
-            context.commit(plan.ops)
+            if plan.again or plan.failure is not None:
+                context.commit(plan.ops)
+            else:
+                # Only truncate and recoverLease end with a result of false.
+                reply = None if plan.result else call.method.response(result=False)
+                context.commit_call(call, plan.ops, reply)
             if plan.ops and isinstance(plan.ops[-1], LEASE_OPS):
                 note_lease_recovery(context.state, plan.ops)
                 log_events(context.state, context.clock.now_ms())
@@ -251,6 +258,7 @@ class ClientFiles:
     ) -> client_namenode.AddBlockResponseProto:
         context = self._context
         state = context.state
+        is_repeated = context.earlier(call, client_namenode.AddBlockResponseProto) is not None
         previous = self._written_block(request.previous) if request.HasField("previous") else None
         new = mutate.add_block(
             state.namespace,
@@ -262,6 +270,8 @@ class ClientFiles:
             state.blocks.status,
         )
         self._require_writer(new.file, call)
+        if is_repeated and not new.retry:
+            raise IOFault(f"This call has added a block to {new.file.path} before")
         known = state.blocks.status.expected(new.block.block_id) if new.retry else []
         second_replica = state.blocks.targets.second_replica
         if known and not second_replica.is_missing(new.file.replication, len(known)):
@@ -280,7 +290,8 @@ class ClientFiles:
         )
         if previous is not None:
             state.blocks.writes.commit_block(previous)
-        context.commit(new.ops)
+        context.commit_call(call, new.ops)
+        context.remember(call, None)  # A repetition needs the locations that are known by then.
         state.blocks.writes.set_expected(new.block.block_id, targets)
         located = state.blocks.locations.new_located_block(new.block, targets, new.offset)
         return client_namenode.AddBlockResponseProto(block=self._signed(located, call))
@@ -372,7 +383,7 @@ class ClientFiles:
             # shows that it retries calls.
             if call.retry_count > 0 and self._context.has_short_client_timeout:
                 raise RetriableError(str(error)) from error
-            return client_namenode.CompleteResponseProto(result=False)
+            return self._context.conclude(call, client_namenode.CompleteResponseProto(result=False))
 
     @restated_in("writes::complete")
     def _try_complete(
@@ -400,7 +411,7 @@ class ClientFiles:
             is not None
         ):
             raise NotReplicatedYet(f"Not replicated yet: {file.path}")
-        context.commit(mutate.close(state.namespace, context.request(call), file, last))
+        context.commit_call(call, mutate.close(state.namespace, context.request(call), file, last))
         return client_namenode.CompleteResponseProto(result=True)
 
     def fsync(
@@ -473,7 +484,7 @@ class ClientFiles:
         client = (request.clientName, call.caller.address)
         namespace, blocks = context.state.namespace, context.state.blocks
         plan = self._carry_out(
-            lambda: mutate.recover_lease(namespace, who, request.src, client, blocks.status)
+            call, lambda: mutate.recover_lease(namespace, who, request.src, client, blocks.status)
         )
         return client_namenode.RecoverLeaseResponseProto(result=plan.result)
 

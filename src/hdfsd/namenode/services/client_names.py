@@ -44,7 +44,7 @@ class ClientNames:
             request.createParent,
             request.unmasked.perm if request.HasField("unmasked") else None,
         )
-        context.commit(ops)
+        context.commit_call(call, ops)
         return client_namenode.MkdirsResponseProto(result=True)
 
     @restated_in("writes::rename")
@@ -57,7 +57,7 @@ class ClientNames:
         )
         if ops is None:
             return client_namenode.RenameResponseProto(result=False)
-        context.commit(ops)
+        context.commit_call(call, ops)
         return client_namenode.RenameResponseProto(result=True)
 
     @restated_in("writes::rename")
@@ -75,7 +75,7 @@ class ClientNames:
         )
         if not isinstance(ops, list):
             return ops
-        context.commit(ops)
+        context.commit_call(call, ops)
         return client_namenode.Rename2ResponseProto()
 
     @restated_in("writes::delete")
@@ -90,7 +90,7 @@ class ClientNames:
             return client_namenode.DeleteResponseProto(result=False)
         if not isinstance(ops, list):
             return ops
-        context.commit(ops)
+        context.commit_call(call, ops)
         return client_namenode.DeleteResponseProto(result=True)
 
     def create_symlink(
@@ -135,7 +135,7 @@ class ClientNames:
             context.state.namespace, context.request(call), request.src, request.replication
         )
         if ops is not None:
-            context.commit(ops)
+            context.commit_call(call, ops)
         return client_namenode.SetReplicationResponseProto(result=ops is not None)
 
     def set_quota(

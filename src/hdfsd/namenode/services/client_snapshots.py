@@ -48,7 +48,7 @@ class ClientSnapshots:
             request.snapshotRoot,
             request.snapshotName,
         )
-        context.commit(ops)
+        context.commit_call(call, ops)
         return snapshot_created(ops[-1])
 
     def delete_snapshot(

@@ -2,22 +2,27 @@
 
 from __future__ import annotations
 
+from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.delegation_tokens import DelegationTokens
+from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.rpc.server import Call
 from hdfsd.security.tokens.encoding import from_proto, to_proto
 from hdfsd.wire.messages import security
+from hdfsd.wire.services import CLIENT_PROTOCOL
 
 
+@serves(CLIENT_PROTOCOL)
 class ClientTokens:
     """The handlers of delegation tokens. `DelegationTokens` makes all of their checks."""
 
-    def __init__(self, tokens: DelegationTokens) -> None:
+    def __init__(self, context: HandlerContext, tokens: DelegationTokens) -> None:
+        self._context = context
         self._tokens = tokens
 
     def get_delegation_token(
         self, request: security.GetDelegationTokenRequestProto, call: Call
     ) -> security.GetDelegationTokenResponseProto:
-        token = self._tokens.issue(call.caller, request.renewer)
+        token = self._tokens.issue(call, request.renewer)
         return security.GetDelegationTokenResponseProto(
             token=None if token is None else to_proto(token)
         )
@@ -25,11 +30,10 @@ class ClientTokens:
     def renew_delegation_token(
         self, request: security.RenewDelegationTokenRequestProto, call: Call
     ) -> security.RenewDelegationTokenResponseProto:
-        expiry = self._tokens.renew(call.caller, from_proto(request.token))
-        return security.RenewDelegationTokenResponseProto(newExpiryTime=expiry)
+        return self._tokens.renew(call, from_proto(request.token))
 
     def cancel_delegation_token(
         self, request: security.CancelDelegationTokenRequestProto, call: Call
     ) -> security.CancelDelegationTokenResponseProto:
-        self._tokens.cancel(call.caller, from_proto(request.token))
+        self._tokens.cancel(call, from_proto(request.token))
         return security.CancelDelegationTokenResponseProto()

@@ -26,6 +26,8 @@ def replay_run(state: NameNodeState, edits: Edits, now_ms: int) -> tuple[int, in
         may_use_extension(namespace.limits) and is_settled(namespace)
     ):
         return edits.offset, 0
+    if state.replayed_calls.awaited_txid == edits.first_txid:
+        return edits.offset, 0  # The extension knows only the receipts that it has read itself.
     ensure("P4", edits.first_txid == state.applied_txid + 1, edits.first_txid, state.applied_txid)
     replayed = native.extension.replay(
         edits, namespace, native_changes, blocks.edits.rules(), state.retry, now_ms

@@ -22,7 +22,8 @@ from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.sizes import Sizes
 from hdfsd.editlog import codec
 from hdfsd.editlog.limits import check_loadable
-from hdfsd.editlog.ops import NO_CALL_ID, NO_CLIENT_ID, CloseOp, EditOp, SetXAttrOp
+from hdfsd.editlog.ops import CloseOp, EditOp, SetXAttrOp
+from hdfsd.editlog.receipts import CallReader, Receipt
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.caching import Caching
 from hdfsd.namenode.state.edit_counts import EditCounts
@@ -31,9 +32,7 @@ from hdfsd.namenode.state.startup_progress import StartupProgress
 from hdfsd.namenode.state.write_replies import (
     Created,
     Remembered,
-    is_still_known,
     known_from,
-    packed,
     recalled_from,
 )
 from hdfsd.namespace import histories, ways_back
@@ -55,7 +54,6 @@ from hdfsd.namespace.state.effects import (
 )
 from hdfsd.namespace.state.inode import FILE, Permission
 from hdfsd.namespace.state.tree import Namespace
-from hdfsd.wire.messages import Message
 
 RETRY_ENTRIES_MAX = 300_000
 NATIVE_RETRY_ENTRIES_MAX = 1_000_000
@@ -111,6 +109,7 @@ class NameNodeState:
         self.applied_txid = applied_txid
         """The last transaction in memory: first that of the image, then of each edit."""
         self.retry = _new_retry_cache(retry_life_ms, namespace.sizes)
+        self.replayed_calls = CallReader()
         self.ha_state = HAState.INITIALIZING
         self.in_transition = False
         self.has_other_history = False
@@ -239,21 +238,14 @@ class NameNodeState:
         self._apply(op, 0)
         self.applied_txid = txid
         self.replayed_ms = now_ms
-        if getattr(op, "client_id", NO_CLIENT_ID) and is_still_known(op, self.namespace):
-            self._remember_call(op, known_from(op, self.namespace, self.blocks), now_ms)
+        if (call := self.replayed_calls.completed_by(op, txid)) is not None:
+            answer = call if call.reply else known_from(op, self.namespace, self.blocks)
+            self.retry.add(call.client_id, call.call_id, answer, now_ms)
 
-    def recall(self, op: EditOp, txid: TxId, now_ms: int) -> None:
-        """Remembers the call of an edit that the loaded image contains already."""
-        if getattr(op, "client_id", NO_CLIENT_ID) and is_still_known(op, self.namespace):
-            self._remember_call(op, recalled_from(op, self.namespace, self.blocks), now_ms)
-
-    def _remember_call(self, op: EditOp, answer: Remembered, now_ms: int) -> None:
-        client_id, call_id = getattr(op, "client_id", b""), getattr(op, "call_id", NO_CALL_ID)
-        self.retry.add(client_id, call_id, answer, now_ms)
-
-    def remember(self, client_id: bytes, call_id: int, answer: Message, now_ms: int) -> None:
-        """Keeps the answer to an at-most-once call that was just committed."""
-        self.retry.add(client_id, call_id, packed(answer), now_ms)
+    def recall(self, call: Receipt, op: EditOp, now_ms: int) -> None:
+        """Remembers a call whose last edit the loaded image contains already."""
+        answer = call if call.reply else recalled_from(op, self.namespace, self.blocks)
+        self.retry.add(call.client_id, call.call_id, answer, now_ms)
 
     def forget_expired_calls(self, now_ms: int) -> Generator[None, None, None]:
         """Shrinks the retry cache in steps, for times without new calls."""

@@ -11,11 +11,13 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from hdfsd.base.errors import RetriableError
+from hdfsd.base.errors import LeaseExpired, RetriableError
 from hdfsd.base.ids import BlockId
+from hdfsd.base.tokens import DelegationTokenIdentifier, Token
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.editlog import ops
 from hdfsd.editlog.ops import EditOp
+from hdfsd.editlog.receipts import Outcome, Receipt, encode_error
 from hdfsd.namespace.checks import zones
 from hdfsd.namespace.checks.resolve import is_raw_path
 from hdfsd.namespace.query import status as query
@@ -24,8 +26,9 @@ from hdfsd.namespace.state import attributes
 from hdfsd.namespace.state.acl import split
 from hdfsd.namespace.state.inode import NO_ROW, FileLayout, Permission
 from hdfsd.namespace.state.tree import Namespace
+from hdfsd.security.tokens.encoding import HDFS_KIND, to_proto, write_identifier
 from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import Message, acl, client_namenode, hdfs
+from hdfsd.wire.messages import Message, acl, client_namenode, hdfs, security
 from hdfsd.wire.services import CLIENT_PROTOCOL, NAMENODE_PROTOCOL, PROTOCOLS
 
 NO_OFFSET = (1 << 64) - 1
@@ -86,8 +89,9 @@ def unpacked(data: bytes) -> Message:
     return _KINDS[int.from_bytes(data[:_MARK_BYTES], "big")].FromString(data[_MARK_BYTES:])
 
 
-Remembered = bytes | Created | None
-"""A packed reply, the values that it can be made from, or None if the reply has no content."""
+Remembered = bytes | Created | Receipt | None
+"""A packed reply, the values that it can be made from, a receipt with the reply or the error, or
+None if the reply has no content."""
 
 
 def known_from(op: EditOp, namespace: Namespace, blocks: BlockManager) -> Remembered:
@@ -97,28 +101,29 @@ def known_from(op: EditOp, namespace: Namespace, blocks: BlockManager) -> Rememb
         # In logs so old that they have no inode ids, an OP_ADD may be an append as well.
         return _completed(created(namespace, row), op, namespace) if row >= 0 else None
     if isinstance(op, ops.AppendOp):
-        return packed(appended(op, namespace, blocks))
+        return _known_append(op, namespace, blocks)
     if isinstance(op, ops.CreateSnapshotOp):
         return packed(snapshot_created(op))
     if isinstance(op, ops.AddCacheDirectiveInfoOp):
         number = op.directive.directive_id
         return packed(client_namenode.AddCacheDirectiveResponseProto(id=number))
+    if isinstance(op, ops.GetDelegationTokenOp):
+        return packed(token_issued(op.token))
     return None
 
 
-def is_still_known(op: EditOp, namespace: Namespace) -> bool:
-    """Returns whether the reply to the call can still be determined long after the edit. For an
-    append, this is so while its client has the file open."""
-    if not isinstance(op, ops.AppendOp):
-        return True
-    row = namespace.lookup(op.path)
-    record = namespace.open_files.get(row)
-    return record is not None and record.client_name == op.client_name
+def _known_append(op: ops.AppendOp, namespace: Namespace, blocks: BlockManager) -> Remembered:
+    """Returns the payload of an append. Long after the edit, the reply can be made only while its
+    client has the file open. Otherwise a repetition gets an error, and opens no file."""
+    record = namespace.open_files.get(namespace.lookup(op.path))
+    if record is not None and record.client_name == op.client_name:
+        return packed(appended(op, namespace, blocks))
+    error = LeaseExpired(f"This call has opened {op.path}, which was closed or moved since")
+    return Receipt(op.client_id, op.call_id, 0, Outcome.REFUSED, encode_error(error))
 
 
 def recalled_from(op: EditOp, namespace: Namespace, blocks: BlockManager) -> Remembered:
-    """Returns the retry-cache payload of a call that `is_still_known`, even if its file has changed
-    since."""
+    """Returns the retry-cache payload of an earlier call, even if its file has changed since."""
     if not isinstance(op, ops.AddOp) or not op.inode_id:
         return known_from(op, namespace, blocks)
     row, (user, group, mode) = namespace.row_of(op.inode_id), op.permissions
@@ -162,6 +167,13 @@ def snapshot_created(op: EditOp) -> client_namenode.CreateSnapshotResponseProto:
     return client_namenode.CreateSnapshotResponseProto(
         snapshotPath=snapshot_path(op.snapshot_root, op.snapshot_name)
     )
+
+
+def token_issued(identifier: DelegationTokenIdentifier) -> security.GetDelegationTokenResponseProto:
+    """Returns the reply with a new token, but without the password. The retry cache does not record
+    users, so the token is signed again for a caller who may have it."""
+    token = Token(write_identifier(identifier), b"", HDFS_KIND)
+    return security.GetDelegationTokenResponseProto(token=to_proto(token))
 
 
 def created(ns: Namespace, row: int) -> Created:

@@ -29,6 +29,7 @@ from hdfsd.namenode.upgrade.directories import name_directories
 from hdfsd.namenode.upgrade.plan import check_no_upgrade
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
 from hdfsd.ports.disk import Disk
+from hdfsd.rpc.call import Call
 from hdfsd.standby.checkpointer import Checkpointer
 from hdfsd.standby.image_upload import ROLLBACK_IMAGE, SavedImage
 from hdfsd.storage.name_version import in_current_layout, require_upgradable, written_layout
@@ -59,6 +60,12 @@ def check_rolling_start(info: NamespaceInfo, kept: RollbackImages) -> None:
         written_layout(info),
         layout,
     )
+
+
+def _reply(
+    info: client_namenode.RollingUpgradeInfoProto,
+) -> client_namenode.RollingUpgradeResponseProto:
+    return client_namenode.RollingUpgradeResponseProto(rollingUpgradeInfo=info)
 
 
 class RollingUpgrade:
@@ -126,7 +133,7 @@ class RollingUpgrade:
     # --- on the active NameNode ---
 
     async def prepare(
-        self, context: HandlerContext
+        self, context: HandlerContext, call: Call
     ) -> client_namenode.RollingUpgradeInfoProto | None:
         """Begins an upgrade, unless one is in progress."""
         if not self.in_progress:
@@ -136,7 +143,9 @@ class RollingUpgrade:
             else:
                 await self._save_in_safe_mode()
         if not self.in_progress:  # Another call may have begun it meanwhile.
-            context.commit([RollingUpgradeStartOp(context.clock.wall_ms())])
+            start_ms = context.clock.wall_ms()
+            info = self._info(start_ms, 0, has_image=not self._ha)
+            context.commit_call(call, [RollingUpgradeStartOp(start_ms)], _reply(info))
             if self._ha:
                 self._started(self._state.applied_txid)
                 # A standby saves its image at the end of this segment.
@@ -151,7 +160,7 @@ class RollingUpgrade:
         await self._keep(await self._images.save())
 
     async def finalize(
-        self, context: HandlerContext
+        self, context: HandlerContext, call: Call
     ) -> client_namenode.RollingUpgradeInfoProto | None:
         """Ends the upgrade: from now on, a rollback is impossible."""
         start_ms = self._state.namespace.retained.rolling_upgrade_start_ms
@@ -164,12 +173,13 @@ class RollingUpgrade:
             return None
         context.require_category(Category.WRITE)
         finalize_ms = context.clock.wall_ms()
-        context.commit([RollingUpgradeFinalizeOp(finalize_ms)])
+        info = self._info(start_ms, finalize_ms, has_image=False)
+        context.commit_call(call, [RollingUpgradeFinalizeOp(finalize_ms)], _reply(info))
         self._needs_image = False
         # Also makes the edit durable, before the images lose their names.
         await self._images.roll_edits()
         await self._end()
-        return self._info(start_ms, finalize_ms, has_image=False)
+        return info
 
     async def _leave_old_layout(self) -> None:
         """Records our layout in the name directories (FSImage.updateStorageVersion)."""

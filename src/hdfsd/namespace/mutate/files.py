@@ -348,7 +348,7 @@ def add_block(
                 f" does not match actual last block in file {_named(last)}"
             )
     _check_progress(file, blocks, ns.limits.committed_allowed)
-    return _new_block(ns, file, previous, length, blocks)
+    return _new_block(ns, request, file, previous, length, blocks)
 
 
 def _penultimate(file: OpenFile) -> Block | None:
@@ -380,7 +380,12 @@ def _check_progress(file: OpenFile, blocks: BlockStates, committed_allowed: int)
 
 @restated_in("writes::add_block")
 def _new_block(
-    ns: Namespace, file: OpenFile, previous: Block | None, length: int, blocks: BlockStates
+    ns: Namespace,
+    request: RequestInfo,
+    file: OpenFile,
+    previous: Block | None,
+    length: int,
+    blocks: BlockStates,
 ) -> NewBlock:
     limit = min(ns.limits.blocks_per_file_max, FILE_BLOCKS_MAX)
     if len(file.blocks) >= limit:
@@ -403,9 +408,7 @@ def _new_block(
     made = (
         ops.AllocateBlockIdOp(block.block_id),
         ops.SetGenstampV2Op(block.gen_stamp),
-        # The op has no client id and call id: addBlock is idempotent and not in the retry cache, as
-        # in Hadoop.
-        ops.AddBlockOp(file.path, logged),
+        ops.AddBlockOp(file.path, logged, request.client_id, request.call_id),
     )
     return NewBlock(file, made, block, length, False)
 
@@ -444,7 +447,7 @@ def abandon_block(
     file = check_lease(ns, path, client_name, inode_id, request.who)
     if not file.blocks or file.blocks[-1].block_id != block.block_id:
         return []
-    return [ops.UpdateBlocksOp(file.path, file.blocks[:-1])]
+    return [ops.UpdateBlocksOp(file.path, file.blocks[:-1], request.client_id, request.call_id)]
 
 
 @restated_in("writes::complete")
@@ -495,7 +498,7 @@ def fsync(
     if last_block_length > 0 and blocks:
         check_block_length(last_block_length)
         blocks = (*blocks[:-1], replace(blocks[-1], num_bytes=last_block_length))
-    return [ops.UpdateBlocksOp(file.path, blocks)]
+    return [ops.UpdateBlocksOp(file.path, blocks, request.client_id, request.call_id)]
 
 
 def next_gen_stamp(ns: Namespace) -> list[EditOp]:

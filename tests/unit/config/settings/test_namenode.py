@@ -7,7 +7,6 @@ import pytest
 from hdfsd.base.errors import ConfigError, NotBuilt
 from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.proxy_providers import Search
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.settings.namespace import Limits
 from tests.support.ha_settings import HA, nowhere, parse
@@ -38,7 +37,7 @@ def test_a_namenode_with_hadoops_defaults() -> None:
     assert settings.server_defaults.block_size == 128 << 20
     assert settings.quorum.write_ms == 20_000
     assert settings.quorum.operations_ms == 60_000
-    assert settings.retry_cache_expiry_ms == 600_000
+    assert settings.retry_cache_expiry_ms == 1_200_000
     assert settings.limits.lease.hard_limit_ms == 1_200_000
     assert settings.umask == 0o022
 
@@ -96,9 +95,3 @@ def test_deletions_go_on_by_some_inodes() -> None:
     assert Limits.from_configuration(parse({key: "7"})).deletion_step == 7
     with pytest.raises(ConfigError, match=f"{key}.*at least 1"):
         Limits.from_configuration(parse({key: "0"}))
-
-
-@pytest.mark.parametrize("search", Search)
-def test_no_retry_is_held_at_a_site_whose_clients_hedge(search: Search) -> None:
-    settings = namenode(dfs__client__failover__proxy__provider__ns=search.value)
-    assert settings.retry_hold_ms == (0 if search is Search.HEDGED else 2_000)

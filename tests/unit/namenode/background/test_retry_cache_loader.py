@@ -11,7 +11,8 @@ import pytest
 from hdfsd.base.errors import CorruptData, InvariantBroken, QuorumLost
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
 from hdfsd.editlog import codec
-from hdfsd.editlog.ops import DeleteOp, EditOp, StartLogSegmentOp, TimesOp
+from hdfsd.editlog.ops import DeleteOp, EditOp, SetPermissionsOp, StartLogSegmentOp, TimesOp
+from hdfsd.editlog.receipts import Outcome, Receipt, op_of
 from hdfsd.namenode.background.retry_cache_loader import RecentCalls, load_recent_calls
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.ports.journal import EditsChunk, SegmentInfo
@@ -168,3 +169,25 @@ def test_few_small_segments_are_read_unless_they_are_recent(
     reader: Any = SimpleNamespace(manifest=manifest, edits=edits)
     asyncio.run(RecentCalls(state, clock, 600_000).restore(reader, is_recovered=False))
     assert len(asked) == segments
+
+
+class ReaderOfReceipts(Reader):
+    """A journal in which each even txid is a receipt. A takeover has lost the edit behind 50."""
+
+    def op(self, txid: int) -> EditOp:
+        if txid % 2:
+            return StartLogSegmentOp() if txid == 51 else SetPermissionsOp("/", 0o755)
+        return op_of(Receipt(CLIENT, txid, 1000 * txid, Outcome.CHANGED))
+
+
+def test_a_receipt_counts_with_its_edit_across_reads_and_across_the_image(
+    set_sizes: SetSizes,
+) -> None:
+    state, _ = look_back(set_sizes, ReaderOfReceipts(), 0)
+    assert known(state) == [txid for txid in range(2, LAST, 2) if txid != 50]
+    state.replay(SetPermissionsOp("/", 0o700), TxId(LAST + 1), 5)
+    assert known(state)[-1] == LAST
+
+
+def test_a_receipt_shows_the_age_of_its_call(set_sizes: SetSizes) -> None:
+    assert look_back(set_sizes, ReaderOfReceipts(), 95)[1] == 10

@@ -27,10 +27,10 @@ async def active(made: LivingNameNode, *paths: str) -> None:
 
 
 def make(made: LivingNameNode, *paths: str) -> None:
-    for number, path in enumerate(paths):
+    for path in paths:
         mode = acl.FsPermissionProto(perm=0o700)
         request = c.MkdirsRequestProto(src=path, masked=mode, createParent=True)
-        made.client.mkdirs(request, call("mkdirs", call_id=number))
+        made.client.mkdirs(request, call("mkdirs"))
 
 
 def names(made: LivingNameNode, directory: str) -> list[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable
+from itertools import count, islice
 from typing import Any
 
 import pytest
@@ -50,6 +51,7 @@ def context(text: str, signature: bytes | None = None) -> bytes:
 class Rig:
     def __init__(self, extension: bool, **keys: str) -> None:
         self.extension = extension
+        self._call_ids = count(100)
         self.log = RecordedAudit()
         self.node = ServedNameNode(extension=extension, audit=self.log, **keys)
 
@@ -65,7 +67,8 @@ class Rig:
         return replies
 
     def ask(self, method: str, request: Message, user: str = "hdfs", times: int = 1) -> None:
-        self.send(*[frame_of(method, request.SerializeToString(), 1)] * times, user=user)
+        ids = islice(self._call_ids, times)
+        self.send(*[frame_of(method, request.SerializeToString(), n) for n in ids], user=user)
 
     def play(self, story: Callable[[], Awaitable[Any]]) -> Any:
         async def run() -> Any:
@@ -165,8 +168,9 @@ def test_texts_of_users_forge_no_line_and_no_field() -> None:
     for extension in {False, native.AVAILABLE}:
         rig = Rig(extension, dfs__permissions__enabled="false", **CONTEXTS)
         signed = context(odd, b"\n\t\xff")
-        call = with_context("mkdirs", mkdirs("/" + odd[:50].replace(":", "")), 1, signed)
-        rig.send(call, call, user=odd)  # The extension leaves new inodes of long names to Python.
+        request = mkdirs("/" + odd[:50].replace(":", ""))
+        calls = [with_context("mkdirs", request, call_id, signed) for call_id in (1, 2)]
+        rig.send(*calls, user=odd)  # The extension leaves new inodes of long names to Python.
         assert rig.node.answered_natively["mkdirs"] == extension
         line, again = rig.log.text.splitlines()
         assert line == again
@@ -221,7 +225,7 @@ def test_calls_are_not_executed_while_the_log_is_behind(
         return rig.node.send(transport, [])[0]
 
     assert (rig.play(story).fault is not None) == fails_over
-    assert len(rig.log.take()) == len(rig.node.log.frames) == (not fails_over)
+    assert len(rig.log.take()) == len(rig.node.log.changes()) == (not fails_over)
 
 
 def test_cached_texts_are_bounded(

@@ -44,6 +44,12 @@ def holder(token: security.TokenProto) -> Caller:
 ALICE, YARN = principal("alice@TEST"), principal("yarn/host@TEST")
 
 
+def by(caller: Caller) -> Any:
+    made = call("getDelegationToken")
+    made.caller = caller
+    return made
+
+
 class Rig(HandlerRig):
     def __init__(self) -> None:
         super().__init__(active=True, ha=True, **KEYS)
@@ -60,7 +66,7 @@ class Rig(HandlerRig):
 
     def send(self, method: str, caller: Caller, **fields: Any) -> Any:
         made = call(method)
-        made.caller, made.context, made.is_repeated = caller, b"", False
+        made.caller, made.context = caller, b""
         made.after_batch = lambda finish: finish()
         handler = self.audit.watch(made.method, getattr(self.client, made.method.handler))
         return handler(made.method.request(**fields), made)
@@ -90,7 +96,7 @@ def test_a_standby_knows_each_step_in_a_tokens_life(rig: Rig) -> None:
     assert (owner.name, owner.password) == ("alice@TEST", token.password)
     with pytest.raises(InvalidToken, match="can't be found"):
         standby.tokens.owner_of(cancelled.identifier)
-    assert [op.OPCODE for op in rig.log.ops()] == [21, 18, 19, 21, 18, 20]
+    assert [op.OPCODE for op in rig.log.changes()] == [21, 18, 19, 21, 18, 20]
 
 
 def test_a_proxy_user_is_named_in_the_token(rig: Rig) -> None:
@@ -120,7 +126,7 @@ def test_safe_mode_refuses_changes_but_not_logins(rig: Rig) -> None:
 
 def test_a_login_sees_a_cancellation_only_once_it_is_durable(rig: Rig) -> None:
     token = rig.token()
-    rig.tokens.cancel(YARN, from_proto(token))
+    rig.tokens.cancel(by(YARN), from_proto(token))
     with pytest.raises(RetriableError):
         rig.tokens.owner_of(token.identifier)
     rig.log.durable_txid = rig.log.last_txid  # type: ignore[attr-defined]
@@ -152,12 +158,12 @@ def test_only_an_active_namenode_rolls_keys_and_removes_expired_tokens() -> None
         await asyncio.sleep(5)
         assert kept.delegation_keys == {}
         await made.lifecycle.become_active()
-        forgotten, renewed = tokens.issue(ALICE, "yarn"), tokens.issue(ALICE, "yarn")
+        forgotten, renewed = tokens.issue(by(ALICE), "yarn"), tokens.issue(by(ALICE), "yarn")
         assert forgotten is not None
         assert renewed is not None
         for _ in range(15):
             await asyncio.sleep(2)
-            tokens.renew(YARN, renewed)
+            tokens.renew(by(YARN), renewed)
         upkeep.cancel()
         assert list(kept.delegation_tokens) == [2]
         assert kept.delegation_key_id > 10
@@ -172,8 +178,8 @@ def test_only_an_active_namenode_rolls_keys_and_removes_expired_tokens() -> None
 def test_each_cancellation_waits_for_its_own_edit(rig: Rig) -> None:
     tokens = [rig.token() for _ in range(4)]
     for token in tokens:
-        rig.tokens.cancel(YARN, from_proto(token))
-    rig.log.durable_txid = rig.log.last_txid - 2  # type: ignore[attr-defined]
+        rig.tokens.cancel(by(YARN), from_proto(token))
+    rig.log.durable_txid = rig.log.last_txid - 4  # type: ignore[attr-defined]
     for token, error in zip(tokens, [InvalidToken] * 2 + [RetriableError] * 2, strict=True):
         with pytest.raises(error):
             rig.tokens.owner_of(token.identifier)
@@ -185,11 +191,11 @@ def test_a_removal_in_steps_spares_tokens_that_change_meanwhile(set_sizes: SetSi
     _, renewed, cancelled, _ = (from_proto(rig.token()) for _ in range(4))
     rig.clock.ms += 3001
     next(steps := rig.tokens.remove_expired())
-    rig.tokens.renew(YARN, renewed)
-    rig.tokens.cancel(YARN, cancelled)
+    rig.tokens.renew(by(YARN), renewed)
+    rig.tokens.cancel(by(YARN), cancelled)
     list(steps)
     assert list(rig.state.namespace.retained.delegation_tokens) == [2]
-    assert sum(isinstance(op, ops.CancelDelegationTokenOp) for op in rig.log.ops()) == 3
+    assert sum(isinstance(op, ops.CancelDelegationTokenOp) for op in rig.log.changes()) == 3
     counts = rig.state.edit_counts
     assert (counts.tokens_issued, counts.tokens_renewed, counts.tokens_cancelled) == (4, 1, 1)
 
@@ -202,7 +208,7 @@ def test_the_upkeep_searches_once_in_each_interval_of_renewal() -> None:
         upkeep, counts = asyncio.create_task(tokens.run()), []
         await asyncio.sleep(0.5)
         for _ in range(11):
-            tokens.issue(ALICE, "yarn")
+            tokens.issue(by(ALICE), "yarn")
             counts.append(len(made.state.namespace.retained.delegation_tokens))
             await asyncio.sleep(1)
         upkeep.cancel()

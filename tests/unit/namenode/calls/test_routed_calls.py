@@ -1,4 +1,4 @@
-"""The calls of users in dfs.namenode.ip-proxy-users, with the extension and without it."""
+"""The calls of routers, with the extension and without it."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from hdfsd.wire.messages import acl, rpc_header
 from hdfsd.wire.messages import client_namenode as c
 from tests.support.fakes.audit_output import RecordedAudit
 from tests.support.fakes.served_namenode import ServedNameNode
+from tests.support.fakes.small_namenode import HandlerRig
 from tests.support.fakes.stages import set_stages
 from tests.support.routed_frames import CLIENT_ID, context_of, routed
 
@@ -89,10 +90,10 @@ def test_calls_of_a_router(
     ]
     replies = asyncio.run(_exchange(node, frames))
     assert list(replies) == [1, 2, 3, 4]
-    assert c.DeleteResponseProto.FromString(replies[4]).result == is_listed
-    addresses = ["/10.0.0.5", "/10.0.0.6", "/10.9.8.7"] if is_listed else ["/10.1.2.3"] * 4
+    assert c.DeleteResponseProto.FromString(replies[4]).result
+    addresses = ["/10.0.0.5", "/10.0.0.6", "/10.9.8.7"] if is_listed else ["/10.1.2.3"] * 3
     assert [line["ip"] for line in log.take()] == addresses
-    assert node.answered_natively["mkdirs"] == 2 * is_native
+    assert not node.answered_natively, "the extension would log the router's ids"
 
 
 async def _exchange(node: ServedNameNode, frames: list[bytes]) -> dict[int, bytes]:
@@ -117,4 +118,26 @@ def test_a_call_waits_for_the_rack_of_its_client_and_lets_others_pass() -> None:
     replies = asyncio.run(_exchange(node, frames))
     assert list(replies) == [2, 1]
     assert c.DeleteResponseProto.FromString(replies[1]).result
-    assert node.state.retry.find(CLIENT_ID, 7, node.clock.now_ms()) is not None
+
+
+def test_several_calls_for_one_call_of_a_client_are_each_executed_once() -> None:
+    """A router deletes each destination of a mount, and may create directories before a file."""
+    active, standby = ServedNameNode(extension=False), HandlerRig(active=False)
+    other = c.MkdirsRequestProto(src="/b", masked=MKDIRS.masked, createParent=True)
+    parts = [("mkdirs", MKDIRS), ("mkdirs", other), ("delete", DELETE)]
+    parts.append(("delete", c.DeleteRequestProto(src="/b", recursive=True)))
+    frames = [routed(name, part, FIRST, n, context_of(7)) for n, (name, part) in enumerate(parts)]
+    again = [routed(name, part, SECOND, n, context_of(7)) for n, (name, part) in enumerate(parts)]
+    asyncio.run(_exchange(active, frames + again))
+    assert [op.NAME for op in active.log.changes()] == ["OP_MKDIR"] * 2 + ["OP_DELETE"] * 2
+    assert active.log.changes()[-1].client_id == CLIENT_ID, "Hadoop's NameNode needs this id"
+    active.replay_into(standby)
+    assert len(standby.state.retry) == len(parts)
+    assert standby.state.retry.find(CLIENT_ID, 7, standby.clock.now_ms()) is None
+
+
+def test_a_call_that_hadoop_has_logged_is_known_by_its_clients_id() -> None:
+    node = ServedNameNode(extension=False)
+    node.state.retry.add(CLIENT_ID, 7, None, node.clock.now_ms())
+    replies = asyncio.run(_exchange(node, [routed("delete", DELETE, FIRST, 1, context_of(7))]))
+    assert c.DeleteResponseProto.FromString(replies[1]).result

@@ -31,7 +31,7 @@ def test_a_policy_is_enabled_on_every_namenode() -> None:
         active.ask("enable_erasure_coding_policy", request, "alice")
     active.ask("enable_erasure_coding_policy", request)
     active.ask("enable_erasure_coding_policy", request)
-    assert len(active.log.ops()) == 1
+    assert len(active.log.changes()) == 1
     active.replay_into(standby)
     assert listed(standby)[NAME].state == hdfs.ENABLED
     request = erasure_coding.DisableErasureCodingPolicyRequestProto(ecPolicyName=NAME)

@@ -30,7 +30,7 @@ from hdfsd.editlog.ops import AppendOp, CloseOp, ReassignLeaseOp, UpdateBlocksOp
 from hdfsd.namenode.services import client_files
 from hdfsd.wire.messages import acl, client_namenode, datanode, hdfs
 from tests.support.datanodes import registration
-from tests.support.fakes.small_namenode import CLIENT, HandlerRig, block_of, extended
+from tests.support.fakes.small_namenode import HandlerRig, block_of, extended
 
 c = client_namenode
 SOFT_LIMIT_MS = 60_000
@@ -468,7 +468,7 @@ def test_an_abandoned_block_is_gone_and_a_retry_finds_nothing() -> None:
     rig.ask("abandon_block", request)
     assert rig.state.blocks.status.stored(block.block_id) is None
     before = rig.dump()
-    rig.ask("abandon_block", request)
+    rig.ask("abandon_block", request, client_id=b"")
     assert rig.dump() == before
 
 
@@ -505,9 +505,9 @@ def test_complete_is_true_once_every_block_has_its_replica() -> None:
     assert isinstance(close, CloseOp)
     assert close.blocks == (last,)
     assert rig.ask("is_file_closed", c.IsFileClosedRequestProto(src="/f")).result
-    logged = len(rig.log.frames)
-    assert rig.ask("complete", complete_request("/f", last)).result, "a retry"
-    assert len(rig.log.frames) == logged
+    logged = rig.log.changes()
+    assert rig.ask("complete", complete_request("/f", last)).result, "a retry with another id"
+    assert rig.log.changes() == logged
 
 
 def test_complete_refuses_a_block_that_is_not_the_files_last() -> None:
@@ -590,7 +590,6 @@ def test_fsync_makes_a_length_durable() -> None:
     op = rig.log.ops()[-1]
     assert isinstance(op, UpdateBlocksOp)
     assert op.blocks == (Block(block.block_id, 50, block.gen_stamp),)
-    assert op.client_id == b"", "idempotent calls stand in no retry cache"
 
 
 # --- pipelines ---
@@ -762,9 +761,9 @@ def test_recover_lease_closes_a_file_whose_blocks_are_complete() -> None:
     rig = opened()
     assert rig.ask("recover_lease", c.RecoverLeaseRequestProto(src="/f", clientName="c2")).result
     assert rig.ask("is_file_closed", c.IsFileClosedRequestProto(src="/f")).result
-    logged = len(rig.log.frames)
+    logged = rig.log.changes()
     assert rig.ask("recover_lease", c.RecoverLeaseRequestProto(src="/f", clientName="c2")).result
-    assert len(rig.log.frames) == logged
+    assert rig.log.changes() == logged
 
 
 def test_recover_lease_has_a_datanode_recover_the_last_block() -> None:
@@ -822,13 +821,6 @@ def test_replicas_that_a_client_reports_are_marked_corrupt() -> None:
     rig.ask("report_bad_blocks", c.ReportBadBlocksRequestProto(blocks=[located]))
     left = rig.state.blocks.locations.located_block(last.block_id, 0)
     assert [node.id.hostName for node in left.locs] == [n for n in ("d1", "d2") if n != bad]
-
-
-def test_the_retry_cache_holds_at_most_once_calls_only() -> None:
-    rig = opened()
-    write(rig, 60)
-    assert len(rig.state.retry) == 1
-    assert rig.state.retry.find(CLIENT, 1, rig.clock.now_ms()) is not None
 
 
 def test_a_block_keeps_the_length_that_its_dead_writer_has_committed() -> None:

@@ -224,15 +224,15 @@ def test_a_refusal_is_not_kept_in_the_retry_cache() -> None:
     assert rig.ask("delete", request, call_id=3).result
 
 
-def test_a_call_whose_result_is_false_logs_no_edit() -> None:
+def test_a_call_whose_result_is_false_logs_no_change() -> None:
     rig = furnished()
-    before = rig.dump()
+    before = rig.log.changes()
     assert not rig.ask("delete", c.DeleteRequestProto(src="/no", recursive=True)).result
     assert not rig.ask("rename", c.RenameRequestProto(src="/no", dst="/d/x")).result
     assert not rig.ask(
         "set_replication", c.SetReplicationRequestProto(src="/d", replication=2)
     ).result
-    assert rig.dump() == before
+    assert rig.log.changes() == before
 
 
 def test_set_times_keeps_a_time_that_is_given_as_minus_one() -> None:
@@ -247,9 +247,9 @@ def test_set_times_keeps_a_time_that_is_given_as_minus_one() -> None:
     assert times() == (5, atime)
     rig.ask("set_times", c.SetTimesRequestProto(src="/d/file", mtime=UNSET, atime=6))
     assert times() == (5, 6)
-    logged = len(rig.log.frames)
+    logged = rig.log.changes()
     rig.ask("set_times", c.SetTimesRequestProto(src="/d/file", mtime=UNSET, atime=UNSET))
-    assert (times(), len(rig.log.frames)) == ((5, 6), logged)
+    assert (times(), rig.log.changes()) == ((5, 6), logged)
 
 
 def test_owner_and_group_can_be_set_separately() -> None:

@@ -115,8 +115,7 @@ def test_retries_at_another_namenode_get_the_same_replies() -> None:
         await other.reencrypt("/z", call_id=3)
         assert await other.create("/z/f", call_id=2) == created
         assert other.log.frames == []
-        for txid, op in enumerate(rig.log.ops()):
-            other.state.recall(op, txid, 0)  # type: ignore[arg-type]
+        rig.recall_into(other)
         assert await other.create("/z/f", call_id=2) == created
         await other.step_down()
 

@@ -55,7 +55,7 @@ def service(made: LivingNameNode) -> PeerService:
 
 async def ask(made: LivingNameNode, name: str, request: Any, user: str = "hdfs") -> Any:
     method = next(m for m in PROTOCOLS[NAMENODE_PROTOCOL].methods.values() if m.handler == name)
-    about = call(method.name, user, protocol=NAMENODE_PROTOCOL)
+    about = call(method.name, user, call_id=7, protocol=NAMENODE_PROTOCOL)
     answer = getattr(service(made), name)(request, about)
     return await answer if inspect.isawaitable(answer) else answer
 

@@ -62,6 +62,7 @@ def test_a_standby_has_the_same_state_as_with_python() -> None:
         ops.RenameOldOp,
         ops.SetPermissionsOp,
         ops.TimesOp,
+        ops.CancelDelegationTokenOp,
         *map(type, written_file(0)),
     }
 

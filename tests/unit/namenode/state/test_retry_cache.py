@@ -2,7 +2,7 @@ import pytest
 
 from hdfsd.base import native
 from hdfsd.config.sizes import ORDINARY
-from hdfsd.namenode.state.retry_cache import KnownCall, RetryCache
+from hdfsd.namenode.state.retry_cache import CLIENTS_MAX, KnownCall, RetryCache
 from hdfsd.namenode.state.write_replies import Created
 
 pytestmark = pytest.mark.usefixtures("both_twins")
@@ -74,3 +74,34 @@ def test_a_quiet_time_forgets_all_in_steps() -> None:
     assert len(retry) == 2 * ORDINARY.expired_calls_step + 1
     assert [retry.expire(1000) for _ in range(3)] == [False, False, True]
     assert len(retry) == 0
+
+
+def test_a_removed_call_and_the_earlier_ones_of_its_client_may_have_been_executed() -> None:
+    retry = cache(entries_max=2)
+    for call_id in (5, 3, 8, 9):
+        retry.add(CLIENT, call_id, "x", now_ms=0)
+    forgotten = [
+        number for number in (0, 3, 4, 5, 6, 10) if retry.may_have_forgotten(CLIENT, number)
+    ]
+    assert forgotten == [0, 3, 4, 5]
+    assert not retry.may_have_forgotten(CLIENT[::-1], 3)
+    assert retry.may_have_forgotten(b"part" + CLIENT[4:], 3), "a router's call for this client"
+    assert retry.find(CLIENT, 9, 1000) is None
+    assert retry.may_have_forgotten(CLIENT, 9), "it has expired, but is not removed yet"
+
+
+def test_call_ids_wrap_around() -> None:
+    retry, last = cache(entries_max=1), (1 << 31) - 1
+    for call_id in (last, 1):
+        retry.add(CLIENT, call_id, "x", now_ms=0)
+    assert not retry.may_have_forgotten(CLIENT, 0)
+    retry.add(CLIENT, 2, "x", now_ms=0)
+    assert all(retry.may_have_forgotten(CLIENT, number) for number in (last, 0, 1))
+
+
+def test_only_the_most_recent_clients_are_known_by_their_removed_calls() -> None:
+    retry, count = cache(entries_max=1), 2 * CLIENTS_MAX + 2
+    for number in range(count):
+        retry.add(number.to_bytes(16), 1, "x", now_ms=0)
+    assert not retry.may_have_forgotten(bytes(16), 1)
+    assert retry.may_have_forgotten((count - 1 - CLIENTS_MAX).to_bytes(16), 1)

@@ -14,11 +14,10 @@ from hdfsd.editlog import ops
 from hdfsd.editlog.ops import EditOp
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
-from hdfsd.namenode.state.write_replies import Created, unpacked
+from hdfsd.namenode.state.write_replies import Created
 from hdfsd.namespace.state import inode_records
 from hdfsd.namespace.state.inode import FileLayout, Permission
 from hdfsd.namespace.state.tree import Namespace
-from hdfsd.wire.messages import client_namenode
 from tests.support.fakes.small_namenode import CLIENT, FrameLog, HandlerRig, new_state, settings
 from tests.support.sample_ops import OWNER, add_op
 
@@ -112,17 +111,6 @@ def test_what_cannot_be_written_changes_nothing() -> None:
     assert (state.applied_txid, state.namespace.inode_count) == (0, 1)
     assert isinstance(state.log, FrameLog)
     assert state.log.frames == []
-
-
-def test_answers_are_kept_for_retries() -> None:
-    state = fresh(active=True)
-    state.commit([create("/f")], 1_000)
-    answer = client_namenode.CreateResponseProto()
-    state.remember(CLIENT, 3, answer, 1_000)
-    entry = state.retry.find(CLIENT, 3, 1_000)
-    assert entry is not None
-    assert entry.answer is not None
-    assert unpacked(entry.answer) == answer
 
 
 # --- replay ---

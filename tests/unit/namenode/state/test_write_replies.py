@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.base.errors import AlreadyBeingCreated, FileNotFound, Unsupported
+from hdfsd.base.errors import AlreadyBeingCreated, FileNotFound, LeaseExpired, Unsupported
 from hdfsd.base.ids import Block, GenStamp, TxId
 from hdfsd.blocks.blockmap import BlockState
 from hdfsd.editlog import ops
@@ -469,13 +469,12 @@ def test_so_does_one_that_began_with_an_image_of_it(name: str) -> None:
     loaded = HandlerRig(active=False)
     pair.active.replay_into(loaded)
     loaded.state.retry = RetryCache(life_ms=600_000, entries_max=1000)
-    for txid, op in enumerate(pair.active.log.ops(), 1):
-        loaded.state.recall(op, TxId(txid), loaded.clock.now_ms())
+    pair.active.recall_into(loaded)
     hear_the_datanode(loaded)
     loaded.activate()
     before = loaded.dump()
     if name in NOT_KNOWN_ANY_MORE:
-        with pytest.raises(FileNotFound):
+        with pytest.raises(LeaseExpired, match="was closed or moved since"):
             loaded.ask(case.handler, request, call_id=CALL_ID)
     else:
         again = loaded.ask(case.handler, request, call_id=CALL_ID)
@@ -521,7 +520,7 @@ def test_symlinks_are_refused_each_time() -> None:
     assert pair.active.log.frames == []
 
 
-# --- truncate: not in the retry cache (idempotent in Hadoop, and logged without call ids) ---
+# --- truncate ---
 
 
 def truncation(length: int) -> c.TruncateRequestProto:
@@ -555,11 +554,12 @@ def test_a_truncation_inside_a_block_goes_on_at_the_next_active() -> None:
     pair.take_over()
     blocks = pair.standby.state.blocks
     assert blocks.status.state(last.block_id) == BlockState.UNDER_CONSTRUCTION
-    assert not pair.standby.ask("truncate", truncation(140), call_id=CALL_ID).result
+    # Some clients give each attempt a new id.
+    assert not pair.standby.ask("truncate", truncation(140)).result
     ((again, second_id),) = cuts(pair.standby)
     assert (length, again) == (12, 12)
     assert second_id > first_id, "whatever the first recovery still does is outdated"
-    assert not pair.standby.ask("truncate", truncation(140), call_id=CALL_ID).result
+    assert not pair.standby.ask("truncate", truncation(140)).result
     assert cuts(pair.standby) == [], "one recovery is enough"
     with pytest.raises(AlreadyBeingCreated, match="is being truncated"):
         pair.standby.ask("truncate", truncation(139), call_id=CALL_ID + 1)
@@ -573,15 +573,5 @@ def test_an_abandoned_truncation_ends_with_its_lease() -> None:
     assert not pair.active.ask("truncate", truncation(140), call_id=CALL_ID).result
     pair.take_over()
     request = c.RecoverLeaseRequestProto(src="/f", clientName="c9")
-    assert not pair.standby.ask("recover_lease", request, call_id=CALL_ID).result
+    assert not pair.standby.ask("recover_lease", request).result
     assert [length for length, _ in cuts(pair.standby)] == [12]
-
-
-def test_what_hadoop_does_not_remember_is_not_remembered() -> None:
-    """OP_ADD_BLOCK and similar ops are logged without call ids: a retry is executed again."""
-    pair = Pair()
-    pair.does("create", creation("/f"))
-    remembered = len(pair.active.state.retry)
-    pair.add_block("/f", 0)
-    pair.tail()
-    assert len(pair.standby.state.retry) == len(pair.active.state.retry) == remembered

@@ -82,14 +82,14 @@ def test_first_and_next_block(world: Any) -> None:
     assert list(new.ops) == [
         ops.AllocateBlockIdOp(1073741825),
         ops.SetGenstampV2Op(1001),
-        ops.AddBlockOp("/f", (first,)),
+        ops.AddBlockOp("/f", (first,), *RPC),
     ]
     assert (new.block, new.offset, new.retry) == (first, 0, False)
     world.apply(new.ops)
     full = replace(first, num_bytes=128)
     new = mutate.add_block(world.ns, hdfs, "/ignored", "c1", full, inode_id, world.blocks)
     second = Block(BlockId(1073741826), 0, GenStamp(1002))
-    assert new.ops[-1] == ops.AddBlockOp("/f", (full, second))
+    assert new.ops[-1] == ops.AddBlockOp("/f", (full, second), *RPC)
     assert new.offset == 128
 
 

@@ -117,7 +117,7 @@ def test_what_the_beans_say_of_an_active() -> None:
         request = client_namenode.MkdirsRequestProto(
             src="/a", masked=acl.FsPermissionProto(perm=0o755), createParent=True
         )
-        made.client.mkdirs(request, call("mkdirs"))
+        made.client.mkdirs(request, call("mkdirs", client_id=b""))
         found = await beans(made)
         status, info, system, failover = (found[name] for name in NAMES[:4])
         assert (status["State"], info["Safemode"]) == ("active", "")
