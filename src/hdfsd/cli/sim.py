@@ -9,6 +9,7 @@ same with changes of the set of JournalNodes, and `cluster-members` is `cluster`
 `majority` is `journal` with long time-outs and one JournalNode that never returns.
 `old-copies` returns machines to earlier copies of their disks, without telling any daemon.
 `pipelines` has open files under short faults, with minimal settings or those of `hdfsd init`.
+`repeats` repeats every kind of change after a failover, when another client has undone it.
 `roles` is an almost idle cluster with deposed NameNodes and late calls.
 `ways-back` has an operator who rolls back, restores, bootstraps and brings back old files.
 `--pairs` runs one scenario of the journal world with a fault at every call, and at every pair of
@@ -54,6 +55,7 @@ from hdfsd.sim import (
 from hdfsd.sim.blocks import seeds as block_seeds
 from hdfsd.sim.ports.loop import current_lane
 from hdfsd.sim.ports.world import SimWorld
+from hdfsd.sim.repeats import seeds as repeat_seeds
 from hdfsd.sim.seed_result import SeedResult
 
 T = TypeVar("T")
@@ -72,6 +74,7 @@ WORLDS: dict[str, Callable[..., SeedResult]] = {
     "names": name_seeds.run_seed,
     "old-copies": old_copy_seeds.run_seed,
     "pipelines": pipeline_seeds.run_seed,
+    "repeats": repeat_seeds.run_seed,
     "roles": role_seeds.run_seed,
     "ways-back": way_back_seeds.run_seed,
 }

@@ -42,7 +42,7 @@ from hdfsd.sim.ports.world import Process, SimWorld
 from hdfsd.sim.seed_result import Scenario, SeedResult, Watch, run_scenario
 from hdfsd.sim.token_workload import TOKEN_OPTIONS, TokenClient
 from hdfsd.sim.unusual_numbers import unusual_numbers
-from hdfsd.sim.workload import Client, OperationCounts, first_write
+from hdfsd.sim.workload import AnyClient, Client, OperationCounts, first_write
 
 LIVENESS_S = 30
 """The virtual time within which a repaired cluster must serve. The longest of a thousand seeds took
@@ -242,7 +242,7 @@ class ClusterRun:
         self.faults = ClusterFaults(
             self.cluster, mix.pace, dice, outside=self._outside, operators=self._operators
         )
-        self._clients: list[Client | TokenClient] = [
+        self._clients: list[AnyClient] = [
             Client(
                 self.cluster,
                 f"client{number}",
@@ -331,7 +331,7 @@ class ClusterRun:
         """Returns the JournalNodes that must have the edits."""
         return self.mix.layout.journalnodes
 
-    def _numbered(self) -> list[tuple[int, Client | TokenClient]]:
+    def _numbered(self) -> list[tuple[int, AnyClient]]:
         return list(enumerate(self._clients))
 
     # --- liveness ---

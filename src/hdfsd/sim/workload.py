@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Protocol
 
 from hdfsd.base.errors import (
     HdfsdError,
@@ -87,6 +87,14 @@ class KnownPaths:
             self.existing[path] = is_dir
         else:
             self.removed[path] = None
+
+
+class AnyClient(Protocol):
+    """The methods that a run needs of each of its clients."""
+
+    async def run(self, process: Process) -> None: ...
+    def stop(self) -> None: ...
+    def missing(self, namespace: Namespace) -> list[str]: ...
 
 
 class Client:

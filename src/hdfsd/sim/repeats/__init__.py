@@ -1,0 +1,1 @@
+"""Driver. The simulated world of repeated calls. Read `seeds` first."""

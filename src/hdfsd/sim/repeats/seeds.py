@@ -1,0 +1,192 @@
+"""Driver. Runs one seed of the world `repeats`: trials of repeated calls, under faults.
+
+The cluster and its checks are those of sim.cluster_seeds, with two DataNodes, tokens and a KMS. One
+client runs trials (sim.repeats.trial) with stories in a drawn order (sim.repeats.stories). Besides
+the random faults, a trial has its own: one that interrupts the first attempt, and a failover or a
+restart from a new image before the repetition. In some seeds the clients hedge, and in some the
+standbys hold retries.
+
+Calls that concern only one NameNode (wire.methods.Memory.LOCAL) cross no failover, and are left
+out.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from itertools import cycle
+
+from hdfsd.namespace.state.tree import Namespace
+from hdfsd.sim import cluster_seeds, zone_client
+from hdfsd.sim.blocks.client import BlockClient
+from hdfsd.sim.blocks.cluster import BlockCluster
+from hdfsd.sim.blocks.system import simulated_system
+from hdfsd.sim.cluster import PAIR
+from hdfsd.sim.cluster_seeds import KEPT, ClusterMix, ClusterRun
+from hdfsd.sim.nemesis import Pace
+from hdfsd.sim.ports.key_provider import SimKeyProvider
+from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.sim.ports.world import Process, SimWorld
+from hdfsd.sim.repeats.caller import Caller
+from hdfsd.sim.repeats.stories import MAY_FAIL, STORIES
+from hdfsd.sim.repeats.trial import NoData, Trial
+from hdfsd.sim.seed_result import Scenario, SeedResult, Watch, run_scenario
+from hdfsd.sim.token_workload import TOKEN_OPTIONS
+from hdfsd.sim.workload import MODE
+from hdfsd.wire.messages import client_namenode as pb
+
+DURATION_MS = 10_000
+FAULTS = (
+    *("kill namenode", "kill journalnode", "kill controller", "pause namenode", "cut off"),
+    *("power of a namenode", "power of all journalnodes", "expire session", "ask for a failover"),
+)
+OPTIONS = {
+    **KEPT,
+    **TOKEN_OPTIONS,
+    **zone_client.OPTIONS,
+    "dfs.namenode.delegation.key.update-interval": "60000",
+    "dfs.heartbeat.interval": "400ms",
+    "dfs.namenode.lease-recheck-interval-ms": "300",
+    "dfs.namenode.fs-limits.min-block-size": "512",
+    "dfs.namenode.redundancy.considerLoad": "false",
+    "dfs.namenode.redundancy.interval.seconds": "1s",
+    "dfs.namenode.safemode.threshold-pct": "0",
+    "dfs.namenode.accesstime.precision": "0",
+    "dfs.storage.policy.satisfier.mode": "external",
+}
+NAME_CHARS = (1, 250)
+"""The lengths of a trial's name. A long edit is more often torn from its receipt."""
+
+
+class RepeatRun(ClusterRun):
+    """A cluster whose only client runs trials."""
+
+    cluster: BlockCluster
+
+    def __init__(
+        self, world: SimWorld, mix: ClusterMix, dice: SimDice, methods: Sequence[str]
+    ) -> None:
+        super().__init__(world, mix, dice)
+        self.cluster.kms = SimKeyProvider(zone_client.KEY)
+        self._dice = dice.fork("trials")
+        self._methods = list(methods)
+        self._dice.shuffle(self._methods)
+        self._trials: Counter[str] = Counter()
+        self._is_over = False
+        self._process: Process
+        self._clients = [self]
+
+    def _new_cluster(self) -> BlockCluster:
+        mix = self.mix
+        return BlockCluster(
+            self.world,
+            mix.options,
+            datanodes=2,
+            restart_ms=mix.restart_ms,
+            session_ms=mix.session_ms,
+            layout=mix.layout,
+        )
+
+    def counted(self) -> dict[str, int]:
+        return {"faults": self.faults.fault_count, **self._trials}
+
+    async def scenario(self) -> None:
+        tasks = self.cluster.supervise("datanode")
+        try:
+            await super().scenario()
+        finally:
+            for task in tasks:
+                task.cancel()
+
+    # --- the client ---
+
+    async def run(self, process: Process) -> None:
+        self._process, dice, cluster = process, self._dice, self.cluster
+        caller = Caller(cluster, process, hedges=dice.chance(0.5))
+        rival, writer = Caller(cluster, process, hedges=False), BlockClient(cluster, process)
+        for number, method in enumerate(cycle(self._methods)):
+            if self._is_over:
+                break
+            name = "x" * dice.pick(NAME_CHARS)
+            trial = Trial(number, method, f"/{number}/{name}", caller, rival, writer, self, dice)
+            self.world.loop.note(f"trial {number}: {method}")
+            try:
+                await trial.ask("mkdirs", src=trial.directory, masked=MODE, createParent=True)
+                await STORIES[method](trial)
+                await trial.repeat(may_fail=method in MAY_FAIL)
+            except NoData:
+                method = "trials without data"
+            self._trials[method] += 1
+        await caller.close()
+
+    def stop(self) -> None:
+        self._is_over = True
+
+    def missing(self, namespace: Namespace) -> list[str]:
+        """Returns nothing, because each trial has checked its own changes."""
+        return []
+
+    # --- the faults of trials ---
+
+    def interrupt(self) -> None:
+        def cut_power() -> None:
+            self.faults.injectors["power of all journalnodes"]()
+            self._kill(self.cluster.actives())
+
+        def lose_active() -> None:
+            for name in self.cluster.actives():
+                self.faults.interrupt(name)
+
+        self._later(self._dice.between(0.0, 0.008), self._dice.pick((cut_power, lose_active)))
+
+    async def disturb(self) -> None:
+        cluster = self.cluster
+        kind = self._dice.pick(("nothing", "failover", "failover", "restart"))
+        self.world.loop.note(f"before the repetition: {kind}")
+        if kind == "restart":
+            for name in cluster.layout.namenodes:
+                await cluster.call(
+                    self._process, name, "saveNamespace", pb.SaveNamespaceRequestProto()
+                )
+            self._later(0.0, lambda: self._kill(cluster.layout.namenodes))
+        elif kind == "failover":
+            for name in cluster.actives():
+                self.faults.interrupt(name)
+        await asyncio.sleep(self._dice.pick((0.001, 0.001, 1.0)))
+
+    def _later(self, delay_s: float, fault: Callable[[], None]) -> None:
+        loop = self.world.loop
+        loop.call_later(delay_s, fault, context=loop.world.context)
+
+    def _kill(self, names: Sequence[str]) -> None:
+        for name in names:
+            if (process := self.cluster.nodes[f"{name}/namenode"].process) is not None:
+                process.kill()
+
+
+def run_seed(seed: int, *, watch: Watch | None = None, only: Sequence[str] = ()) -> SeedResult:
+    """Runs one seed from start to verdict, with the stories of the methods in `only` if there are
+    any."""
+    dice = SimDice(f"repeats seed {seed}")
+    mix = cluster_seeds.draw(dice.fork("mix"))
+    faults = tuple(fault for fault in FAULTS if dice.chance(0.2))
+    hold = {"hdfsd.ha.standby.hold.timeout": dice.pick(("0", "1500", "1500"))}
+    mix = replace(
+        mix,
+        pace=Pace(faults, DURATION_MS, gap_ms=1_500.0, fault_ms=250.0),
+        layout=dice.pick((PAIR, PAIR, mix.layout)),
+        clients=0,
+        tokens=False,
+        zones=False,
+        options=mix.options | OPTIONS | hold,
+    )
+    world = SimWorld(f"repeats world {seed}", disk_faults=mix.disk)
+    if watch is not None:
+        watch(world)
+    run = RepeatRun(world, mix, dice.fork("faults"), only or list(STORIES))
+    with simulated_system():
+        return run_scenario(
+            seed, world, Scenario(mix.describe(), run.scenario, run.cluster.checker, run.counted)
+        )
