@@ -8,6 +8,7 @@ from pathlib import Path
 
 from hdfsd.editlog.codec import iter_ops
 from hdfsd.editlog.files import parse_segment
+from hdfsd.editlog.receipts import CallReader, Outcome
 from hdfsd.editlog.segment import read_header
 
 Copies = dict[str, dict[str, list[Path]]]
@@ -33,7 +34,8 @@ def logged_calls(copies: Copies) -> Iterator[tuple[str, int]]:
         path = next(iter(copies[name].values()))[0]
         data = path.read_bytes()
         layout_version, offset = read_header(data, str(path))
+        calls = CallReader()
         for op, txid in iter_ops(data, layout_version, offset, str(path)):
-            client_id = getattr(op, "client_id", b"")
-            if client_id:
-                yield f"{client_id.hex()}/{getattr(op, 'call_id', -2)}", int(txid)
+            call = calls.completed_by(op, txid)
+            if call is not None and call.outcome is Outcome.CHANGED:
+                yield f"{call.client_id.hex()}/{call.call_id}", int(txid)

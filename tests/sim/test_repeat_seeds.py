@@ -56,4 +56,4 @@ def test_each_story_is_told_to_its_end(method: str) -> None:
 def test_a_planted_bug_is_found(
     find_bug: FindBug, plant: Plant, only: tuple[str, ...], found: str
 ) -> None:
-    find_bug(plant, partial(run_seed, only=only), range(200), found)
+    find_bug(plant, partial(run_seed, only=only), range(400), found)

@@ -43,6 +43,8 @@ class Relay:
         """Set when a reply has arrived and was dropped."""
         self.answered: Counter[str] = Counter()
         """Number of successful replies, by method."""
+        self.opens: threading.Event | None = None
+        """An event for which new connections wait."""
         self._start(self._accept)
 
     def lose(self, method: str, on_lost: Callable[[], None]) -> None:
@@ -104,9 +106,12 @@ class Relay:
 
     def _requests(self, near: socket.socket, far: socket.socket, watched: _Watched) -> None:
         with _closing(near, far):
+            if self.opens is not None:
+                self.opens.wait(DEADLINE_S)
             far.sendall(_exactly(near, OPENING_BYTES))
             for frame in _frames(near):
                 call_id, method = _request(frame[4:])
+                watched.methods[call_id] = method
                 if method and method == self._method:
                     self._method, watched.call_id = "", call_id
                     if self._hold is not None:
@@ -114,7 +119,6 @@ class Relay:
                         far.sendall(frame)
                         self.lost.wait(DEADLINE_S)
                         return
-                watched.methods[call_id] = method
                 far.sendall(frame)
 
     def _answers(self, far: socket.socket, near: socket.socket, watched: _Watched) -> None:
@@ -214,9 +218,16 @@ class LossyCluster:
             relay.close()
 
     @contextmanager
-    def loses_answer(self, method: str) -> Iterator[None]:
+    def loses_answer(
+        self, method: str, meanwhile: Callable[[], object] = lambda: None
+    ) -> Iterator[None]:
         """Within this context the active executes a call of this method, is killed, and stays down;
-        another NameNode must answer the client's retry."""
+        another NameNode must answer the client's retry. `meanwhile` runs before that retry."""
+
+        def lose() -> None:
+            self.cluster.kill(active)
+            meanwhile()
+
         with Watch(self.cluster) as watch:
             watch.wait_for_states("ACTIVE", "STANDBY")
             active = watch.wait_for_active()
@@ -224,7 +235,7 @@ class LossyCluster:
             before = full_reports(self.cluster, active)
             self.cluster.hold(active)
             try:
-                relay.lose(method, lambda: self.cluster.kill(active))
+                relay.lose(method, lose)
                 yield
                 assert relay.lost.is_set(), f"nobody called {method} of {active}"
                 watch.wait_for_active(other_than=active)

@@ -13,6 +13,7 @@ from hdfsd.base.ids import TxId
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog import codec, ops, segment
+from hdfsd.editlog.receipts import receipt_in
 from hdfsd.image.load import load
 from hdfsd.image.repairs import reported
 from hdfsd.metadata_backup.deletions import Deletions
@@ -163,7 +164,7 @@ def loss(saved: SavedNamespace, read: Read, last_txid: TxId) -> Loss:
     counts: Counter[str] = Counter()
     first: list[str] = []
     for op, txid in transactions(saved, read) if last_txid < saved.last_txid else ():
-        if txid > last_txid and not isinstance(op, _FRAMING):
+        if txid > last_txid and not isinstance(op, _FRAMING) and receipt_in(op) is None:
             counts[op.NAME] += 1
             if len(first) < SHOWN and _path_of(op):
                 first.append(describe(op, txid))

@@ -1,15 +1,18 @@
-"""A call of Java's client that is delayed beyond a failover and back takes no effect (P4)."""
+"""A call of Java's client that is delayed beyond a failover takes no effect (P4)."""
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from http.client import HTTPConnection
+from pathlib import Path
 from urllib.parse import urlsplit
 
 import pytest
 
 from hdfsd.testing import Cluster
+from tests.interop.hadoop import Hadoop
 from tests.interop.hdfs_clients.test_lost_answers import JavaClient, java, lossy
 from tests.system.lost_answers import LossyCluster
 from tests.system.witnesses import client_of
@@ -52,6 +55,23 @@ def test_a_late_mode_is_not_set(lossy: LossyCluster, java: JavaClient, site: Clu
         assert java.do("setPermission", "/secret", 666) == "done"
         assert java.do("setPermission", "/secret", 600) == "done"
     assert java.do("permission", "/secret") == "rw-------"
+
+
+def test_the_delayed_copy_of_a_hedged_call_takes_no_second_effect(
+    lossy: LossyCluster, hadoop: Hadoop, site: Cluster, tmp_path: Path
+) -> None:
+    """Only the client's files name the provider. Its first call goes to both NameNodes."""
+    site.fs.touch("/hedged")
+    standby, is_held = site.standby, threading.Event()
+    hedging = LossyCluster.over(lossy.cluster, tmp_path / "conf", "RequestHedgingProxyProvider")
+    with closing(hedging), hedging.relays[standby.id].delaying("setPermission", is_held.set):
+        # The client would not send its second copy once the first is answered.
+        hedging.relays[site.active.id].opens = is_held
+        assert JavaClient(hadoop, hedging.conf).do("setPermission", "/hedged", 666) == "done"
+        site.fs.chmod("/hedged", 0o600)
+        site.failover(standby)
+    assert hedging.relays[standby.id].answered["setPermission"] == 1
+    assert site.fs.info("/hedged")["mode"] & 0o777 == 0o600
 
 
 def test_old_connections_change_nothing_and_their_clients_go_on(

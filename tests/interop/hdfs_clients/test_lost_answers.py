@@ -2,13 +2,14 @@
 call, the reply is lost, and the NameNode is killed (lost_answers). The client repeats the call to
 the other NameNode, which knows it from the journal.
 
-Every call here would fail if it were executed twice: a second rename or delete returns false, a
-second create or append finds a file that is being written, a second concat finds no source.
+A second execution would fail, as that of a rename does, or would undo what another client has done
+in between.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -47,6 +48,11 @@ def lossy(
 @pytest.fixture(scope="module")
 def java(lossy: LossyCluster, module_hadoop: Hadoop) -> JavaClient:
     return JavaClient(module_hadoop, lossy.conf)
+
+
+def rival(lossy: LossyCluster, *words: str) -> None:
+    """Runs a command of another client, which reaches the NameNodes without the relays."""
+    lossy.cluster.hdfsd("dfs", *words).check_returncode()
 
 
 @pytest.mark.soak
@@ -98,9 +104,30 @@ def test_truncate(lossy: LossyCluster, java: JavaClient) -> None:
         assert java.do("truncate", "/truncate/a", 400) == "false", "its block must be cut first"
     wait_until_closed(java, "/truncate/a")
     assert java.do("length", "/truncate/a") == "400"
-    with lossy.loses_answer("truncate"):
+    with lossy.loses_answer(
+        "truncate", partial(rival, lossy, "-appendToFile", __file__, "/truncate/a")
+    ):
         assert java.do("truncate", "/truncate/a", 0) == "true", "all blocks go: nothing to wait for"
-    assert java.do("length", "/truncate/a") == "0"
+    assert java.do("length", "/truncate/a") == str(Path(__file__).stat().st_size)
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("before", ["644", "666"], ids=["change", "no change"])
+def test_a_mode_opens_no_file_again(lossy: LossyCluster, java: JavaClient, before: str) -> None:
+    java.do("put", "/mode", 0)
+    java.do("setPermission", "/mode", before)
+    with lossy.loses_answer("setPermission", partial(rival, lossy, "-chmod", "600", "/mode")):
+        assert java.do("setPermission", "/mode", 666) == "done"
+    assert java.do("permission", "/mode") == "rw-------"
+
+
+@pytest.mark.soak
+def test_a_close_succeeds_although_its_file_is_gone_since(
+    lossy: LossyCluster, java: JavaClient
+) -> None:
+    assert java.do("create", "/closed") == "done"
+    with lossy.loses_answer("complete", partial(rival, lossy, "-rm", "-skipTrash", "/closed")):
+        assert java.do("close", "/closed", 0) == "done"
 
 
 @pytest.mark.soak

@@ -1,18 +1,24 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.Options.Rename;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.XAttrSetFlag;
 import org.apache.hadoop.fs.permission.FsPermission;
+import org.apache.hadoop.hdfs.DFSInotifyEventInputStream;
 import org.apache.hadoop.hdfs.DistributedFileSystem;
 import org.apache.hadoop.hdfs.HdfsConfiguration;
+import org.apache.hadoop.hdfs.inotify.Event;
+import org.apache.hadoop.hdfs.inotify.EventBatch;
 
 /**
  * One client that executes a call for each line of standard input (fields separated by tabs) and
@@ -96,6 +102,13 @@ public class LostAnswers {
       case "deleteSnapshot":
         fs.deleteSnapshot(path, words[2]);
         return "done";
+      case "mkdirs":
+        return fs.mkdirs(path);
+      case "setOwner":
+        fs.setOwner(path, words[2], null);
+        return "done";
+      case "events":
+        return events();
       case "isFileClosed":
         return fs.isFileClosed(path);
       case "exists":
@@ -105,6 +118,18 @@ public class LostAnswers {
       default:
         throw new IllegalArgumentException(words[0]);
     }
+  }
+
+  /** Returns all events of inotify since the format, each with its transaction. */
+  private List<String> events() throws Exception {
+    List<String> found = new ArrayList<>();
+    DFSInotifyEventInputStream stream = fs.getInotifyEventStream(0);
+    for (EventBatch batch = stream.poll(); batch != null; batch = stream.poll(1, TimeUnit.SECONDS)) {
+      for (Event event : batch.getEvents()) {
+        found.add(batch.getTxid() + ":" + event.getEventType());
+      }
+    }
+    return found;
   }
 
   private static void write(FSDataOutputStream out, int count) throws Exception {

@@ -23,7 +23,7 @@ from hdfsd.sim import cluster_seeds, zone_client
 from hdfsd.sim.blocks.client import BlockClient
 from hdfsd.sim.blocks.cluster import BlockCluster
 from hdfsd.sim.blocks.system import simulated_system
-from hdfsd.sim.cluster import PAIR
+from hdfsd.sim.cluster import Layout
 from hdfsd.sim.cluster_seeds import KEPT, ClusterMix, ClusterRun
 from hdfsd.sim.nemesis import Pace
 from hdfsd.sim.ports.key_provider import SimKeyProvider
@@ -56,6 +56,8 @@ OPTIONS = {
     "dfs.namenode.accesstime.precision": "0",
     "dfs.storage.policy.satisfier.mode": "external",
 }
+ONE_JOURNAL = Layout(journalnodes=("jn1",))
+"""The layout in which a power cut most often keeps only a part of a call's edits."""
 NAME_CHARS = (1, 250)
 """The lengths of a trial's name. A long edit is more often torn from its receipt."""
 
@@ -139,7 +141,7 @@ class RepeatRun(ClusterRun):
             for name in self.cluster.actives():
                 self.faults.interrupt(name)
 
-        self._later(self._dice.between(0.0, 0.008), self._dice.pick((cut_power, lose_active)))
+        self._later(self._dice.between(0.0005, 0.004), self._dice.pick((cut_power, lose_active)))
 
     async def disturb(self) -> None:
         cluster = self.cluster
@@ -176,7 +178,7 @@ def run_seed(seed: int, *, watch: Watch | None = None, only: Sequence[str] = ())
     mix = replace(
         mix,
         pace=Pace(faults, DURATION_MS, gap_ms=1_500.0, fault_ms=250.0),
-        layout=dice.pick((PAIR, PAIR, mix.layout)),
+        layout=dice.pick((ONE_JOURNAL, mix.layout)),
         clients=0,
         tokens=False,
         zones=False,
