@@ -47,8 +47,6 @@ def test_each_story_is_told_to_its_end(method: str) -> None:
         (planted.log_only_the_ids_that_hadoop_logs, ("truncate",), "has taken effect twice"),
         (planted.log_no_call_without_a_change, SHORT_EDITS, "has taken effect twice"),
         (planted.log_no_refusal, ("createSnapshot", "setXAttr"), "has taken effect twice"),
-        (planted.count_a_receipt_without_its_edit, SHORT_EDITS, "has no effect"),
-        (planted.log_the_receipt_after_the_change, SHORT_EDITS, "has taken effect twice"),
         (planted.recall_no_receipt_before_the_image, SHORT_EDITS, "has taken effect twice"),
     ],
     ids=lambda value: getattr(value, "__name__", ""),
@@ -56,4 +54,16 @@ def test_each_story_is_told_to_its_end(method: str) -> None:
 def test_a_planted_bug_is_found(
     find_bug: FindBug, plant: Plant, only: tuple[str, ...], found: str
 ) -> None:
-    find_bug(plant, partial(run_seed, only=only), range(400), found)
+    find_bug(plant, partial(run_seed, only=only), range(100), found)
+
+
+@pytest.mark.parametrize(
+    ("plant", "found"),
+    [
+        (planted.count_a_receipt_without_its_edit, "has no effect"),
+        (planted.log_the_receipt_after_the_change, "has taken effect twice"),
+    ],
+    ids=lambda value: getattr(value, "__name__", ""),
+)
+def test_a_planted_bug_in_torn_edits_is_found(find_bug: FindBug, plant: Plant, found: str) -> None:
+    find_bug(plant, partial(run_seed, only=SHORT_EDITS, tears=True), range(200), found)

@@ -26,6 +26,7 @@ from hdfsd.sim.blocks.system import simulated_system
 from hdfsd.sim.cluster import Layout
 from hdfsd.sim.cluster_seeds import KEPT, ClusterMix, ClusterRun
 from hdfsd.sim.nemesis import Pace
+from hdfsd.sim.ports.disk import DiskFaults
 from hdfsd.sim.ports.key_provider import SimKeyProvider
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.ports.world import Process, SimWorld
@@ -57,7 +58,10 @@ OPTIONS = {
     "dfs.storage.policy.satisfier.mode": "external",
 }
 ONE_JOURNAL = Layout(journalnodes=("jn1",))
-"""The layout in which a power cut most often keeps only a part of a call's edits."""
+SLOW_SYNCS = DiskFaults(sync_ms=(4.0, 6.0), stall_chance=0.0)
+TEARS_CHANCE = 0.3
+"""The share of seeds that aim at power cuts which keep only a part of a call's edits. They have one
+JournalNode with slow syncs, and no other faults."""
 NAME_CHARS = (1, 250)
 """The lengths of a trial's name. A long edit is more often torn from its receipt."""
 
@@ -76,6 +80,7 @@ class RepeatRun(ClusterRun):
         self._methods = list(methods)
         self._dice.shuffle(self._methods)
         self._trials: Counter[str] = Counter()
+        self._tears = mix.layout is ONE_JOURNAL
         self._is_over = False
         self._process: Process
         self._clients = [self]
@@ -141,9 +146,12 @@ class RepeatRun(ClusterRun):
             for name in self.cluster.actives():
                 self.faults.interrupt(name)
 
-        self._later(self._dice.between(0.0005, 0.004), self._dice.pick((cut_power, lose_active)))
+        fault = cut_power if self._tears else self._dice.pick((cut_power, lose_active))
+        self._later(self._dice.between(0.0005, 0.004), fault)
 
     async def disturb(self) -> None:
+        if self._tears:
+            return
         cluster = self.cluster
         kind = self._dice.pick(("nothing", "failover", "failover", "restart"))
         self.world.loop.note(f"before the repetition: {kind}")
@@ -168,9 +176,11 @@ class RepeatRun(ClusterRun):
                 process.kill()
 
 
-def run_seed(seed: int, *, watch: Watch | None = None, only: Sequence[str] = ()) -> SeedResult:
+def run_seed(
+    seed: int, *, watch: Watch | None = None, only: Sequence[str] = (), tears: bool = False
+) -> SeedResult:
     """Runs one seed from start to verdict, with the stories of the methods in `only` if there are
-    any."""
+    any. `tears` chooses the seeds of TEARS_CHANCE."""
     dice = SimDice(f"repeats seed {seed}")
     mix = cluster_seeds.draw(dice.fork("mix"))
     faults = tuple(fault for fault in FAULTS if dice.chance(0.2))
@@ -178,12 +188,13 @@ def run_seed(seed: int, *, watch: Watch | None = None, only: Sequence[str] = ())
     mix = replace(
         mix,
         pace=Pace(faults, DURATION_MS, gap_ms=1_500.0, fault_ms=250.0),
-        layout=dice.pick((ONE_JOURNAL, mix.layout)),
         clients=0,
         tokens=False,
         zones=False,
         options=mix.options | OPTIONS | hold,
     )
+    if dice.chance(TEARS_CHANCE) or tears:
+        mix = replace(mix, pace=replace(mix.pace, faults=()), layout=ONE_JOURNAL, disk=SLOW_SYNCS)
     world = SimWorld(f"repeats world {seed}", disk_faults=mix.disk)
     if watch is not None:
         watch(world)
