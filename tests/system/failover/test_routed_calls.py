@@ -55,7 +55,7 @@ def test_a_call_repeated_through_another_router_runs_once(start_cluster: StartCl
     assert deletes("router", 2)
     assert deletes("router", 2), "the retry cache has the answer"
     assert not deletes("router", 3), "this is another call"
-    assert not deletes("etl", 2), "this user is not listed"
+    assert deletes("etl", 2), "the ids count although this user is not listed"
     create = c.CreateRequestProto(
         src="/open",
         masked=mode,

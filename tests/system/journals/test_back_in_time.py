@@ -26,14 +26,14 @@ def test_a_journal_from_within_the_open_segment(tmp_path: Path) -> None:
         pair.stop("nn1")
         pair.launch("nn2")  # A standby records what it has read while it runs.
         seen = pair.directory("nn2") / "current/seen_txid"
-        wait_for("the standby's record", lambda: int(seen.read_text()) == 2)
+        wait_for("the standby's record", lambda: int(seen.read_text()) == 3)
         pair.kill("nn2", "jn")
         shutil.rmtree(journal)
         older.rename(journal)
 
         pair.start("jn")
         for said in map(pair.last_words, NAMENODES):
-            assert "ends at transaction 1, but this NameNode has seen transaction 2" in said
+            assert "ends at transaction 1, but this NameNode has seen transaction 3" in said
         cure = ("-initializeSharedEdits", "-force")
         assert "the NameNode that was active last" in pair.refusal("nn2", *cure)
         pair.prepare("nn1", *cure)

@@ -68,7 +68,7 @@ def test_damaged_edits_come_from_another_directory_or_stop_the_start(tmp_path: P
         site.processes["namenode"].kill()
         damage(first, "edits_*", b"/finalized")
         damage(first, "edits_*", b"/unclosed")
-        damage(first, "edits_*4-*", segment.header()[:4])
+        damage(first, "edits_*5-*", segment.header()[:4])
         damage(first, "fsimage_*", b"HDFSIMG1")
         site.start("namenode")
         site.must("dfs", "-mkdir", "/finalized/a", "/unclosed/last")
