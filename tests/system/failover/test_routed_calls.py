@@ -69,4 +69,4 @@ def test_a_call_repeated_through_another_router_runs_once(start_cluster: StartCl
     assert "10.9.8.7" in cluster.must("dfsadmin", "-listOpenFiles"), "the client's machine"
     cluster.make_active(cluster.wait_for_standby()["id"])
     assert deletes("router", 2), "the edit has the client's ids"
-    assert not deletes("etl", 2)
+    assert not deletes("router", 5)
