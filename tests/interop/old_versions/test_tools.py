@@ -147,7 +147,7 @@ def test_renames_after_a_snapshot_hide_no_open_file_from_the_mirror(
         files.create("/a/d/deep/open", plain_file(0)),
     ):
         top = Place(clients, files.uri, "/a")
-        assert take_snapshot(top, "s") == {"open", "d/deep/open"}
+        assert take_snapshot(top, "s").keys() == {"open", "d/deep/open"}
         assert open_files_in(top) == {"e/deep/open"}
 
 
