@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import gzip
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.editlog import codec, segment, xml
-from hdfsd.editlog.ops import OP_CLASSES
+from hdfsd.editlog.ops import OP_CLASSES, AddOp
 
 DATA = Path(__file__).parent / "data"
 RENDERED = sorted(path.name.removesuffix(".xml.gz") for path in DATA.glob("edits*.xml.gz"))
@@ -52,7 +53,10 @@ def test_decoded_ops_encode_to_the_same_bytes(name: str) -> None:
 def test_rendered_as_hadoop_renders_it(name: str) -> None:
     data = read(name)
     layout_version, offset = segment.read_header(data, name)
-    ops = codec.iter_ops(data, layout_version, offset, name)
+    ops = [
+        (replace(op, xattrs=(), storage_policy_id=0) if isinstance(op, AddOp) else op, txid)
+        for op, txid in codec.iter_ops(data, layout_version, offset, name)
+    ]  # Hadoop omits these two fields.
     expected = read(f"{name.removesuffix('.edits')}.xml").decode()
     assert "".join(xml.render(ops, layout_version)) == expected
 

@@ -18,6 +18,7 @@ class WrittenImage:
     """Inodes are owned by ann, group staff."""
 
     def __init__(self) -> None:
+        self.header = pb.NameSystemSection(namespaceId=7, transactionId=9)
         self.strings = StringNumbers()
         self.inodes: list[pb.INodeSection.INode] = []
         self.add_directory(ROOT, "")
@@ -57,7 +58,7 @@ class WrittenImage:
         head = pb.INodeSection(lastInodeId=20000, numInodes=len(self.inodes))
         reference = pb.INodeReferenceSection.INodeReference
         parts = {
-            sections.NS_INFO: [pb.NameSystemSection(namespaceId=7, transactionId=9)],
+            sections.NS_INFO: [self.header],
             sections.INODE: [head, *self.inodes],
             sections.INODE_DIR: directories,
             sections.INODE_REFERENCE: [reference(referredId=inode) for inode in references],

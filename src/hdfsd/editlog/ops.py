@@ -115,6 +115,8 @@ class FieldForm(NamedTuple):
     """Whether the XML element may be left out."""
     missing: Any = None
     """The field's value if an older layout or the XML does not contain it."""
+    is_extra: bool = False
+    """Whether Hadoop's XML lacks the field. It is then written only if it is not `missing`."""
 
 
 class EditOp:
@@ -168,7 +170,8 @@ def _op(
     "OP_ADD",
     xml_length=True,
     xml_order="inode_id path replication mtime atime block_size client_name client_machine"
-    " overwrite blocks permissions acl_entries erasure_coding_policy_id client_id call_id",
+    " overwrite blocks permissions acl_entries erasure_coding_policy_id client_id call_id"
+    " xattrs storage_policy_id",
 )
 class AddOp(EditOp):
     """Creates a file (or, in old logs, opens one for append)."""
@@ -182,11 +185,11 @@ class AddOp(EditOp):
     blocks: tuple[Block, ...] = _field("blocks_full")
     permissions: PermissionStatus = _field("permstatus")
     acl_entries: tuple[AclEntry, ...] = _field("acl_list", since=-53, missing=())
-    xattrs: tuple[XAttr, ...] = _field("xattr_list", since=-57, missing=())
+    xattrs: tuple[XAttr, ...] = _field("xattr_list", "XATTR", since=-57, missing=(), is_extra=True)
     client_name: str = _field("utf8", "CLIENT_NAME")
     client_machine: str = _field("utf8", "CLIENT_MACHINE")
     overwrite: bool = _field("bool", "OVERWRITE", since=-58, missing=False, optional=True)
-    storage_policy_id: int = _field("i8", since=-60, missing=0)
+    storage_policy_id: int = _field("i8", "STORAGE_POLICY_ID", since=-60, missing=0, is_extra=True)
     erasure_coding_policy_id: int = _field(
         "i8", "ERASURE_CODING_POLICY_ID", since=-64, missing=0, optional=True
     )

@@ -1,9 +1,9 @@
 """Core. Converts ops to and from the XML of Hadoop's offline edits viewer (`oev -p xml`).
 
-The output equals Hadoop's byte for byte (the toXml and fromXml methods of FSEditLogOp). Fields that
-the XML leaves out are read as Hadoop reads them: OP_ADD has no extended attributes and no storage
-policy. Unlike Hadoop's reader, this one also restores a truncation within a block, a key without
-its bytes, a rename without options, and the two old quota ops.
+The output equals Hadoop's byte for byte (the toXml and fromXml methods of FSEditLogOp), except that
+OP_ADD also shows its extended attributes and storage policy. Hadoop's reader ignores them, and so
+loses the key of an encrypted file. Unlike that reader, this one also restores a truncation within a
+block, a key without its bytes, a rename without options, and the two old quota ops.
 """
 
 from __future__ import annotations
@@ -16,7 +16,6 @@ from hdfsd.editlog.xml_fields import (
     INDENT,
     TYPES,
     Element,
-    constant,
     escape,
     leaf,
     nested,
@@ -66,12 +65,13 @@ def _content(kind: type[EditOp]) -> Element:
     """Derives the content of an op's DATA element, after the txid, from the op's declaration."""
     elements = {}
     for name, form in kind.FORMS.items():
-        if form.tag or name in kind.XML_ORDER:
-            make = TYPES[form.type]
-            element = make if isinstance(make, Element) else make(form.tag)
-            elements[name] = optional(form.tag, element, form.missing) if form.optional else element
-        else:
-            elements[name] = constant(form.missing)
+        make = TYPES[form.type]
+        element = make if isinstance(make, Element) else make(form.tag)
+        if form.is_extra:
+            element = optional(form.tag, element, form.missing, omitted=(form.missing,))
+        elif form.optional:
+            element = optional(form.tag, element, form.missing)
+        elements[name] = element
     return parts(kind, elements, kind.XML_ORDER)
 
 

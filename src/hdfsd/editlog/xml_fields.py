@@ -60,10 +60,18 @@ def nested(tag: str, lines: list[str]) -> list[str]:
 
 
 def _simple(
-    tag: str, parse: Callable[[str], Any] = str, show: Callable[[Any], object] = lambda value: value
+    tag: str,
+    parse: Callable[[str], Any] | None = None,
+    show: Callable[[Any], object] = lambda value: value,
 ) -> Element:
-    """Returns an element without children. `parse` and `show` convert from and to its text."""
-    return Element(lambda value: leaf(tag, show(value)), lambda parent: parse(parent.text(tag)))
+    """Returns an element without children. `parse` and `show` convert from and to its text.
+    Without `parse`, the value is the text with all its blanks."""
+
+    def read(parent: XmlElement) -> Any:
+        text = parent.text(tag)
+        return parse(text) if parse else parent.one(tag).exact
+
+    return Element(lambda value: leaf(tag, show(value)), read)
 
 
 def number(tag: str) -> Element:
@@ -133,11 +141,6 @@ def _parse_key(text: str) -> bytes:
 
 
 # -- combinations ----------------------------------------------------------------------------
-
-
-def constant(value: Any) -> Element:
-    """Returns the element of a field that the XML does not contain; it is read as `value`."""
-    return Element(lambda _: [], lambda _: value)
 
 
 def optional(
@@ -220,8 +223,8 @@ def _write_sources(sources: tuple[str, ...]) -> list[str]:
 
 def _read_sources(parent: XmlElement) -> tuple[str, ...]:
     sources: list[str] = []
-    while (source := parent.text_or_none(f"SOURCE{len(sources) + 1}")) is not None:
-        sources.append(source)
+    while (tag := f"SOURCE{len(sources) + 1}") in parent.children:
+        sources.append(_simple(tag).read(parent))
     return tuple(sources)
 
 

@@ -1,8 +1,7 @@
 """Core. Parses the XML of the offline edits viewer, in pieces, into records (Hadoop XMLUtils).
 
-Like Hadoop's reader, it strips blanks and control characters around every text, even escaped ones:
-a path that begins or ends with one is changed by a round trip through XML. A document type
-declaration is refused, because this format needs none and entities can expand without limit.
+A document type declaration is refused, because this format needs none and entities can expand
+without limit.
 """
 
 from __future__ import annotations
@@ -33,6 +32,8 @@ class XmlElement:
 
     value: str = ""
     children: dict[str, list[XmlElement]] = field(default_factory=dict)
+    exact: str = ""
+    """The text with the blanks around it, which belong to a name. Hadoop's reader drops them."""
 
     def add(self, name: str, child: XmlElement) -> None:
         self.children.setdefault(name, []).append(child)
@@ -161,6 +162,7 @@ class DocumentReader:
         raise BadXml("a document type declaration is not allowed in an edit log")
 
     def _open(self, name: str, _: object) -> None:
+        self._text.clear()
         if self._expect is _Expect.INSIDE_DATA:
             if len(self._stack) > DEPTH_MAX:
                 raise BadXml(f"<{name}> is more than {DEPTH_MAX} elements deep")
@@ -182,7 +184,8 @@ class DocumentReader:
             self._stack = [XmlElement()]
 
     def _close(self, name: str) -> None:
-        text = unescape("".join(self._text)).strip(_JAVA_BLANKS)
+        exact = unescape("".join(self._text))
+        text = exact.strip(_JAVA_BLANKS)
         self._text.clear()
         match self._expect, name:
             case _Expect.VERSION, "EDITS_VERSION":
@@ -192,7 +195,7 @@ class DocumentReader:
                 self._opcode = text
                 self._expect = _Expect.DATA
             case _Expect.INSIDE_DATA, _:
-                self._close_within_data(text)
+                self._close_within_data(text, exact)
             case _Expect.RECORD, "EDITS":
                 self._expect = _Expect.NOTHING
             case _Expect.RECORD, "RECORD":
@@ -200,9 +203,9 @@ class DocumentReader:
             case _:
                 raise BadXml(f"</{name}> where {self._expect.name} is expected")
 
-    def _close_within_data(self, text: str) -> None:
+    def _close_within_data(self, text: str, exact: str) -> None:
         element = self._stack.pop()
-        element.value = text
+        element.value, element.exact = text, exact
         if not self._stack:
             line = self._parser.CurrentLineNumber
             self._records.append(OpRecord(self._opcode, element, line))

@@ -15,14 +15,14 @@ from hdfsd.editlog.ops import (
 )
 
 
-def test_the_xml_of_an_op_omits_only_the_fields_that_hadoop_omits() -> None:
+def test_the_xml_of_an_op_omits_only_a_copy_of_another_field() -> None:
     omitted = {
         (kind.NAME, name)
         for kind in OP_CLASSES
         for name in kind.FORMS
         if name not in kind.XML_ORDER
     }
-    assert omitted == {("OP_ADD", "xattrs"), ("OP_ADD", "storage_policy_id"), ("OP_MKDIR", "atime")}
+    assert omitted == {("OP_MKDIR", "atime")}
 
 
 def test_a_document_has_a_header_and_one_record_per_op() -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import dataclasses
 from pathlib import Path
 from typing import Any
 
@@ -15,8 +14,6 @@ from hdfsd.editlog.xml import read_op
 from hdfsd.editlog.xml_records import BadXml, DocumentReader, OpRecord
 
 GOLDEN = Path(__file__).resolve().parents[2] / "golden/data/all-opcodes.edits"
-LOSES_BLANKS = (68, 71, 72, 76)
-"""Txids of paths that begin or end with blanks or control characters."""
 
 
 def document(body: str) -> list[OpRecord]:
@@ -39,19 +36,12 @@ def test_every_type_of_field_has_a_binary_and_an_xml_form() -> None:
     assert declared == set(fields.TYPES) == set(xml_fields.TYPES)
 
 
-def without_what_xml_omits(op: EditOp) -> EditOp:
-    if isinstance(op, ops.AddOp):
-        return dataclasses.replace(op, xattrs=(), storage_policy_id=0)
-    return op
-
-
 def test_every_opcode_round_trips() -> None:
     data = GOLDEN.read_bytes()
     seen = set()
     for op, txid in codec.iter_ops(data, offset=segment.HEADER_BYTES):
-        if txid not in LOSES_BLANKS:
-            assert again(op, txid) == without_what_xml_omits(op)
-            seen.add(type(op))
+        assert again(op, txid) == op
+        seen.add(type(op))
     assert seen == set(OP_CLASSES)
 
 

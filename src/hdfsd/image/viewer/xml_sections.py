@@ -225,7 +225,7 @@ SECTIONS: Mapping[str, Section] = {
             Leaf("genstampV1Limit", "genstampV1Limit", UINT64),
             Leaf("lastAllocatedBlockId", "lastAllocatedBlockId", UINT64),
             Leaf("txid", "transactionId", UINT64),
-            _Unwritten("rollingUpgradeStartTime", "rollingUpgradeStartTime", UINT64),
+            _optional("rollingUpgradeStartTime", "rollingUpgradeStartTime", UINT64),
             _Unwritten("lastAllocatedStripedBlockId", "lastAllocatedStripedBlockId", UINT64),
         ),
     ),

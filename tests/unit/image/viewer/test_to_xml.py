@@ -17,6 +17,13 @@ def test_sections_that_are_missing_are_left_out() -> None:
     assert text.endswith("</INodeDirectorySection>\n</fsimage>\n")
 
 
+def test_a_rolling_upgrade_is_shown() -> None:
+    image = WrittenImage()
+    image.header.rollingUpgradeStartTime = 44
+    text = "".join(document(image.reader({ROOT: []})))
+    assert "<rollingUpgradeStartTime>44</rollingUpgradeStartTime>" in text
+
+
 def test_a_missing_string_is_damage_with_its_place() -> None:
     image = WrittenImage()
     image.add_file(2, "f").file.permission = 9 << 40
