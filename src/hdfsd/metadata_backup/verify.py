@@ -30,6 +30,8 @@ class Verdict:
     is_encrypted: bool
     proofs: list[tuple[SavedNamespace, history.Proof]]
     warnings: list[str]
+    lacks_keys: bool
+    """Whether the backup is not known to have the keys of all encrypted files."""
 
 
 def verify(backup: Backup, store_password: str | None = None, sizes: Sizes = ORDINARY) -> Verdict:
@@ -49,8 +51,8 @@ def verify(backup: Backup, store_password: str | None = None, sizes: Sizes = ORD
         if proof.in_rolling_upgrade
     ]
     warnings += [repair for _, proof in proofs for repair in proof.repairs]
-    warnings += _key_warnings(backup, [proof for _, proof in proofs], store_password)
-    return Verdict(manifest, backup.is_encrypted, proofs, warnings)
+    about_keys = _key_warnings(backup, [proof for _, proof in proofs], store_password)
+    return Verdict(manifest, backup.is_encrypted, proofs, warnings + about_keys, bool(about_keys))
 
 
 def _key_warnings(

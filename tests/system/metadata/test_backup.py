@@ -156,6 +156,9 @@ def test_a_secure_cluster_with_a_zone_returns_to_the_moment_before_a_deletion(
     shutil.rmtree(tmp_path / "monday")
     with pytest.raises(AssertionError, match="has a different key named sales@0"):
         follow("regularly", cluster, "kms", tmp_path)
+    passphrase = ("--passphrase-file", str(tmp_path / "hdfsd-passphrase"))
+    verify = ("backup", "verify", str(tmp_path / "monday"), *passphrase)
+    assert [run_hdfsd(*verify, *more).returncode for more in ((), ("--without-keys",))] == [3, 0]
 
 
 @pytest.mark.soak

@@ -34,9 +34,10 @@ USAGE = "\n\n".join(
             f"Usage: hdfsd backup {one.after(name)}\n{one.description}\n{one.help_table()}"
             for name, one in BACKUP.commands.items()
         ),
-        "Exit codes: 0 done, 1 failed or refused, 2 wrong use.",
+        "Exit codes: 0 done, 1 failed or refused, 2 wrong use, 3 done without all keys of zones.",
     ]
 )
+LACKS_KEYS = 3
 PASSPHRASE_BYTES = range(12, 4097)
 EXCLUSIVE = (
     ("--to", "--role"),
@@ -57,15 +58,17 @@ def main(arguments: Sequence[str]) -> int:
         sizes = _choose_rules(arguments)
         if command == "restore":
             _restore(arguments, Backup(path, _passphrase(options)), options, sizes)
-        elif command == "verify":
-            _print_verdict(path, verify(Backup(path, _passphrase(options)), sizes=sizes), options)
+            return 0
+        if command == "verify":
+            verdict = verify(Backup(path, _passphrase(options)), sizes=sizes)
         else:
             conf, _ = configuration_of(arguments, anywhere=True)
-            _print_verdict(path, create(conf, _request(conf, path, options), sizes), options)
+            verdict = create(conf, _request(conf, path, options), sizes)
     except UsageError as error:
         print(f"hdfsd backup: {error}\nRun `hdfsd backup --help`.", file=sys.stderr)
         return 2
-    return 0
+    _print_verdict(path, verdict, options)
+    return LACKS_KEYS if verdict.lacks_keys and "--without-keys" not in options else 0
 
 
 def _choose_rules(arguments: Sequence[str]) -> Sizes:

@@ -140,7 +140,9 @@ BACKUP = Syntax(
             description="Saves the metadata of a running cluster in a new directory.",
         ),
         "verify": Syntax(
-            *_BACKUP, description="Checks every file of a backup, and loads its namespaces."
+            *_BACKUP,
+            Option("--without-keys", description="succeed even if keys of zones are missing"),
+            description="Checks every file of a backup, and loads its namespaces.",
         ),
         "restore": Syntax(
             *_BACKUP,
