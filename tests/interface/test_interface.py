@@ -21,6 +21,8 @@ pytestmark = [pytest.mark.system, pytest.mark.timeout(300)]
 RECORDED = sorted(Path(__file__).parent.glob("recorded-*.json"))
 OF_THE_EXTENSION = re.compile(r"Native(Answered|Declined)$|hdfsd_rpc_native_calls_total")
 """These counters exist only once the optional extension has been offered such a call."""
+WITHDRAWN = re.compile(r" SyncBlockOp|^fsck /missing: 0$")
+"""The changelog announces the end of these."""
 
 
 @pytest.fixture(scope="module")
@@ -31,8 +33,9 @@ def offered(cluster: Any) -> Interface:
 @pytest.mark.parametrize("path", RECORDED, ids=lambda path: path.stem)
 def test_what_a_release_offered_is_still_there(path: Path, offered: Interface) -> None:
     recorded = json.loads(path.read_text())
+    is_excused = re.compile(f"{OF_THE_EXTENSION.pattern}|{WITHDRAWN.pattern}").search
     lost = {
-        part: sorted(filterfalse(OF_THE_EXTENSION.search, set(names) - offered[part]))
+        part: sorted(filterfalse(is_excused, set(names) - offered[part]))
         for part, names in recorded.items()
     }
     assert {part: names for part, names in lost.items() if names} == {}

@@ -8,14 +8,10 @@ use std::time::Duration;
 use libc::POLLIN;
 
 use crate::datanode::stream::Stream;
-use crate::input::Input;
-use crate::output::Output;
 use crate::system_calls::{poll, send_now};
 
-/// The fields of a BlockOpResponseProto for the status SUCCESS and an empty `firstBadLink`.
-const SUCCESS: &[u8] = &[0x08, 0, 0x12, 0];
-const MESSAGE_TAG: u8 = 0x2a;
-const SYNC_OFFER: &[u8] = b"+sync";
+/// A delimited BlockOpResponseProto with the status SUCCESS and an empty `firstBadLink`.
+const SUCCESS: &[u8] = &[4, 0x08, 0, 0x12, 0];
 
 /// The reply to one request. It holds whether the extension has sent it, once that is decided.
 #[derive(Default)]
@@ -35,36 +31,20 @@ impl Reply {
         mut mirror: Option<&mut Stream>,
         limit: Duration,
     ) -> Option<Vec<u8>> {
-        let mut offers = SYNC_OFFER.to_vec();
         if let Some(mirror) = &mut mirror {
             poll([(mirror.socket, POLLIN), (-1, 0)], limit)?;
             mirror.fill()?;
-            offers.extend_from_slice(offers_in(Input(mirror.unused()))?);
+            if mirror.unused() != SUCCESS {
+                return None;
+            }
         }
-        let mut reply = Vec::new();
-        reply.delimited(|fields| {
-            fields.extend_from_slice(SUCCESS);
-            fields.bytes((MESSAGE_TAG >> 3).into(), &offers);
-        });
         // The lock is held while the reply is sent, so that no restart notice overtakes it.
         let mut is_sent = self.0.lock().unwrap();
         is_sent.get_or_insert(true).then(|| {
             if let Some(mirror) = mirror {
                 mirror.start = mirror.end;
             }
-            send_now(upstream, &reply).to_vec()
+            send_now(upstream, SUCCESS).to_vec()
         })
     }
-}
-
-/// Returns the message of a successful reply, unless further bytes follow it.
-fn offers_in(mut input: Input<'_>) -> Option<&[u8]> {
-    let mut fields = Input(input.delimited()?);
-    fields.expect(SUCCESS)?;
-    let offers = match fields.u8() {
-        None => &[],
-        Some(MESSAGE_TAG) => fields.delimited()?,
-        Some(_) => return None,
-    };
-    (input.0.is_empty() && fields.0.is_empty() && offers.is_ascii()).then_some(offers)
 }

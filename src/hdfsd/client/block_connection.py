@@ -18,7 +18,6 @@ from hdfsd.wire.checksum import BytesLike
 from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import (
     HEARTBEAT_SEQNO,
-    SYNC_OFFER,
     Ack,
     Op,
     Stage,
@@ -78,8 +77,6 @@ class BlockConnection:
         self._sending = threading.Lock()
         self._sent_s = time.monotonic()
         self._ended = False
-        self.can_sync_later = False
-        """Whether all DataNodes of the pipeline can sync the block after its end."""
         try:
             self._stream = datanodes.connect(
                 targets.nodes[0], len(targets.nodes), token=setup.block.blockToken, watch=watch
@@ -104,7 +101,6 @@ class BlockConnection:
             index = refusing_node(self._nodes, reply.firstBadLink)
             reason = reply.message or f"no connection from {self._stream.peer}"
             raise PipelineFailed(index, f"{address_of(self._nodes[index])}: {reason}", reply.status)
-        self.can_sync_later = reply.message == SYNC_OFFER * len(self._nodes)
 
     def send(self, packet: OutgoingPacket) -> None:
         try:

@@ -11,14 +11,13 @@ import logging
 import time
 from abc import ABC, abstractmethod
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from hdfsd.base.errors import HdfsdError, IOFault, NotReplicatedYet
 from hdfsd.client.block_connection import BlockConnection, OutgoingPacket, WriteSetup
 from hdfsd.client.datanodes import DataNodes, name_of
 from hdfsd.client.encryption_keys import NameNode
-from hdfsd.client.late_sync import UnsyncedBlock
 from hdfsd.client.local_connection import LocalConnection
 from hdfsd.client.pipeline import (
     RECOVERY_STAGES,
@@ -40,11 +39,6 @@ log = logging.getLogger(__name__)
 RESTART_POLL_S = 0.25
 REPLACEMENTS_MAX = 3
 """The number of attempts to get a second DataNode, as in Java's client."""
-LATE_SYNC_AGE_S_MAX = 20
-"""The longest time that the write of a block may take if it is to be synced later. Its token may
-last only a minute, and must still be valid when a mount syncs the block after up to 35 s."""
-LATE_SYNC_BYTES_MIN = 1 << 20
-"""Shorter blocks are synced at their end, which costs less than further connections."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,8 +58,6 @@ class WritableFile:
     """Whether a DataNode may keep the blocks in memory and save them later."""
     layout: Layout | None = None
     """The layout of the block groups, or None for a replicated file."""
-    on_unsynced: Callable[[UnsyncedBlock], None] | None = None
-    """If set, a block that can be synced later is passed to it instead of being synced."""
 
     @classmethod
     def of(cls, path: str, status: hdfs.HdfsFileStatusProto) -> WritableFile:
@@ -271,7 +263,7 @@ class PipelineWriter(ABC):
             self._restarts = 0
             self._blamed.clear()
 
-    def send_last(self, *, syncs_later: bool = False) -> None:
+    def send_last(self) -> None:
         """Ends the block, all of whose data is acknowledged. Raises PipelineFailed."""
         head = packet_header(
             offset=self.offset,
@@ -279,7 +271,7 @@ class PipelineWriter(ABC):
             data_bytes=0,
             crcs_bytes=0,
             last=True,
-            sync=self._file.syncs_blocks and not syncs_later,
+            sync=self._file.syncs_blocks,
         )
         self._unacknowledged.append(OutgoingPacket(self._seqno, self.offset, head, b""))
         self._resend()
@@ -356,7 +348,6 @@ class BlockWriter(PipelineWriter):
         self._last_failed = ""
         self._holders = self._targets
         """The last pipeline that the NameNode knows. Its DataNodes got all acknowledged bytes."""
-        self._began_s = time.monotonic()
         self._known: set[str] = set()
         """The DataNodes that this block was offered, or that the client had excluded."""
 
@@ -417,28 +408,15 @@ class BlockWriter(PipelineWriter):
     def finish(self) -> hdfs.ExtendedBlockProto:
         """Completes the block on all remaining DataNodes, and disconnects."""
         self._wait_for_acks(0)
-        on_unsynced = self._file.on_unsynced if self._can_sync_later() else None
         try:
-            self.send_last(syncs_later=on_unsynced is not None)
+            self.send_last()
             self.wait_for_last()
         except PipelineFailed as failure:
             # Some DataNodes may have finalized the block, and only need its new generation stamp.
             self._unacknowledged.clear()
             self._recover(failure, Stage.PIPELINE_CLOSE)
         self.disconnect()
-        if on_unsynced is not None:
-            nodes = self._targets.nodes
-            on_unsynced(UnsyncedBlock(self._datanodes, self._located, nodes, self._nodes_min))
         return self._located.b
-
-    def _can_sync_later(self) -> bool:
-        """Returns whether a later sync is possible and worth its cost."""
-        if self._nodes_min > 1 and len(self._targets.nodes) <= self._nodes_min:
-            return False  # The loss of one DataNode would make the later sync fail.
-        connection = self._connection
-        is_offered = isinstance(connection, BlockConnection) and connection.can_sync_later
-        is_young = time.monotonic() < self._began_s + LATE_SYNC_AGE_S_MAX
-        return is_offered and is_young and self.offset >= LATE_SYNC_BYTES_MIN
 
     def _connect(self, setup: WriteSetup) -> None:
         if not self._targets.nodes:

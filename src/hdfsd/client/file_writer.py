@@ -12,7 +12,6 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import replace
 from types import TracebackType
 from typing import Self
 
@@ -21,7 +20,6 @@ from hdfsd.client.block_writer import BlockWriter, WritableFile
 from hdfsd.client.datanodes import DataNodes, name_of
 from hdfsd.client.encryption_keys import NameNode
 from hdfsd.client.late_start import LateStart
-from hdfsd.client.late_sync import UnsyncedBlock
 from hdfsd.client.striped.group_writer import GroupWriter
 from hdfsd.client.striped.write_rules import group_bytes_max
 from hdfsd.transfer.threads import AnyThread, start_thread
@@ -111,10 +109,6 @@ class FileWriter:
         deleted."""
         self._is_abandoned = True
 
-    def defer_syncs(self, on_unsynced: Callable[[UnsyncedBlock], None]) -> None:
-        """Leaves the sync of further blocks to the caller, if their DataNodes allow that."""
-        self._file = replace(self._file, on_unsynced=on_unsynced)
-
     def continue_after(self, last: hdfs.LocatedBlockProto, *, new_block: bool) -> None:
         """Prepares an append. Data goes into `last`, the file's partly filled last block, or with
         `new_block` into a new block. An erasure-coded file always gets a new group."""
@@ -191,6 +185,10 @@ class FileWriter:
         self._previous = self._writing.finish()
         self._writing = None
 
+    @property
+    def is_striped(self) -> bool:
+        return self._file.layout is not None
+
     def flush(self, *, sync: bool = False) -> None:
         """Waits until every new reader can get all bytes that were written (hflush). With `sync`,
         the block that is being written is also on the disks of its DataNodes (hsync). Raises
@@ -198,9 +196,7 @@ class FileWriter:
 
         As in Hadoop, this has no effect on an erasure-coded file, because the parity of an
         incomplete stripe could not be changed later."""
-        if self._file.layout is not None:
-            if sync:
-                log.warning("%s: a sync has no effect on an erasure-coded file", self._file.path)
+        if self.is_striped:
             return
         with self._recording_failure():
             self._send_rest()
@@ -210,7 +206,7 @@ class FileWriter:
     def update_length(self) -> None:
         """Reports the flushed length to the NameNode, whose listings otherwise count only full
         blocks until the file is closed (SyncFlag.UPDATE_LENGTH). Raises HdfsdError."""
-        if self._file.layout is not None:
+        if self.is_striped:
             return
         if self._writing is not None:
             length = self._writing.offset

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import io
 import weakref
 from collections.abc import Callable
@@ -236,12 +237,15 @@ class WriteFile(AbstractBufferedFile):  # type: ignore[misc]
 
     def flush(self, force: bool = False) -> None:
         """Waits until new readers get everything that was written (Hadoop's hflush). `force` makes
-        no difference. As in Hadoop, this and `fsync` have no effect on an erasure-coded file."""
+        no difference. As in Hadoop, this has no effect on an erasure-coded file."""
         self._upload.run(FileWriter.flush)
 
     def fsync(self) -> None:
         """Flushes, waits until the current block is on the disks of its DataNodes, and updates the
-        size that listings show (Hadoop's hsync with UPDATE_LENGTH)."""
+        size that listings show (Hadoop's hsync with UPDATE_LENGTH). An erasure-coded file refuses
+        this, and stays open."""
+        if self._upload.writer.is_striped:
+            raise OSError(errno.ENOTSUP, "only `close` syncs an erasure-coded file", self.path)
         self._upload.run(partial(FileWriter.flush, sync=True))
         self._upload.run(FileWriter.update_length)
 

@@ -56,13 +56,7 @@ class Op(IntEnum):
     RELEASE_SHORT_CIRCUIT_FDS = 88
     REQUEST_SHORT_CIRCUIT_SHM = 89
     BLOCK_GROUP_CHECKSUM = 90
-    SYNC_BLOCK = 120
-    """Only hdfsd has this operation."""
     CUSTOM = 127
-
-
-SYNC_OFFER = "+sync"
-"""Each DataNode that supports SYNC_BLOCK adds this text to its successful reply to a write."""
 
 
 class Stage(IntEnum):

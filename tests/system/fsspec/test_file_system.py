@@ -439,6 +439,19 @@ def test_flush_shows_data_to_readers_and_fsync_to_listings(fs: HdfsdFileSystem, 
         file.write(b"x")
 
 
+def test_a_striped_file_refuses_fsync_and_stays_open(
+    cluster: MiniCluster, fs: HdfsdFileSystem, top: str
+) -> None:
+    cluster.must("ec", "-enablePolicy", "-policy", "XOR-2-1-1024k")
+    cluster.must("ec", "-setPolicy", "-path", top, "-policy", "XOR-2-1-1024k")
+    with fs.open(path := f"{top}/f", "wb") as file:
+        file.write(b"first")
+        with pytest.raises(OSError, match="only `close` syncs") as refusal:
+            file.fsync()
+        file.write(b" second")
+    assert (refusal.value.errno, fs.cat_file(path)) == (errno.ENOTSUP, b"first second")
+
+
 def test_large_files_pass_through_little_memory(fs: HdfsdFileSystem, top: str) -> None:
     tracemalloc.start()
     try:

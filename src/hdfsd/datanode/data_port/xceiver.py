@@ -104,7 +104,6 @@ OPERATIONS: Mapping[int, str] = {
     Op.TRANSFER_BLOCK: "TransferBlockOp",
     Op.COPY_BLOCK: "CopyBlockOp",
     Op.REPLACE_BLOCK: "ReplaceBlockOp",
-    Op.SYNC_BLOCK: "SyncBlockOp",
 }
 """The name of each operation's metric in DataNodeActivity."""
 
@@ -553,17 +552,6 @@ class Xceiver:
             _run_write(write)
         return False
 
-    def _sync_block(self, request: data_transfer.OpCopyBlockProto) -> bool:
-        block = extended_block_of(request.header.block)
-        try:
-            snapshot = self._store.open_for_read(block)
-            with closing(snapshot.files):
-                self._store.open_replicas.sync_finished(block, snapshot.replica, snapshot.files)
-        except OPERATION_ERRORS as error:
-            return self._reply_error(f"opSyncBlock {block} received exception {reason_of(error)}")
-        self._stream.send(delimited(op_reply(Status.SUCCESS)))
-        return True
-
     # -- copies between DataNodes
 
     def _transfer_block(self, request: data_transfer.OpTransferBlockProto) -> bool:
@@ -611,7 +599,6 @@ def _run_write(write: BlockWrite) -> None:
 _HANDLERS: Mapping[int, Callable[[Xceiver, Any], bool]] = {
     Op.READ_BLOCK: Xceiver._read_block,
     Op.WRITE_BLOCK: Xceiver._write_block,
-    Op.SYNC_BLOCK: Xceiver._sync_block,
     Op.REQUEST_SHORT_CIRCUIT_FDS: Xceiver._pass_descriptors,
     Op.BLOCK_CHECKSUM: Xceiver._block_checksum,
     Op.BLOCK_GROUP_CHECKSUM: Xceiver._group_checksum,

@@ -41,7 +41,6 @@ RIGHTS: Mapping[int, Right | None] = MappingProxyType(
         Op.RELEASE_SHORT_CIRCUIT_FDS: None,
         Op.REQUEST_SHORT_CIRCUIT_SHM: None,
         Op.BLOCK_GROUP_CHECKSUM: Right(data_transfer.OpBlockGroupChecksumProto, AccessMode.READ),
-        Op.SYNC_BLOCK: Right(data_transfer.OpCopyBlockProto, AccessMode.WRITE),
         Op.CUSTOM: None,
     }
 )

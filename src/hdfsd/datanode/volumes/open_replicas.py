@@ -17,7 +17,6 @@ import functools
 import logging
 import threading
 import time
-from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
@@ -48,7 +47,6 @@ from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
-FINISHED_MAX = 4096
 
 
 class Restarting(HdfsdError):
@@ -156,8 +154,6 @@ class OpenReplicas:
         block. That replica has a newer stamp, but no pipeline can continue it. The copy replaces it
         when the writer's next request proves that the stamp was never used (`is_abandoned`)."""
         self._is_restarting = False
-        self._finished: deque[BlockId] = deque(maxlen=FINISHED_MAX)
-        """The latest replicas that this process has finalized. No power failure has hit them."""
 
     def refuse_new_writers(self) -> None:
         """Makes every later attempt to open a replica raise Restarting."""
@@ -549,21 +545,8 @@ class OpenReplicas:
         new = self._end(opened, ReplicaEvent.FINALIZE, sync=self.syncs_at_end(opened))
         if self._replicas.volume_of(new).is_transient:
             self._replicas.activity.add(RamDiskBytesWrite=new.on_disk)
-        self._finished.append(new.block_id)
         self._notify(new, BlockStatus.RECEIVED, delete_hint)
         return new
-
-    def sync_finished(self, block: Block, replica: Replica, files: ReplicaFiles) -> None:
-        """Makes a replica durable after its writer has finished it as `block`. Raises IOFault or
-        CorruptData if a power failure has damaged it since then, and OSError."""
-        # A newer stamp comes from an append or a truncation, which has changed the length.
-        if replica.gen_stamp == block.gen_stamp:
-            if replica.on_disk != block.num_bytes:
-                raise IOFault(f"the replica has {replica.on_disk} of {block.num_bytes} bytes")
-            if block.block_id not in self._finished:
-                files.verify(replica.on_disk)
-        files.sync()
-        self._replicas.volume_of(replica).sync_names(replica)
 
     def convert_to_rbw(self, opened: OpenReplica) -> Replica:
         """Turns a complete copy into a replica being written (RBW), so that a client whose pipeline

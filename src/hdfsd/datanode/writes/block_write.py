@@ -44,7 +44,6 @@ from hdfsd.transfer.tcp_reset import reset
 from hdfsd.wire.messages import data_transfer, hdfs
 from hdfsd.wire.packets import (
     NOTICE_SEQNO,
-    SYNC_OFFER,
     Op,
     Stage,
     Status,
@@ -63,8 +62,6 @@ class BlockWrite:
     mirror: ReplicaStream | None = None
     mirror_refusal = ""
     """The reason with which a later node of the pipeline has refused the write, if any."""
-    _sync_offers = ""
-    """The offers of the later nodes to sync the block after its end."""
     _to_mirror: socket.socket | None = None
     _successor: Successor | None = None
     _writer: Writer | None = None
@@ -318,9 +315,7 @@ class BlockWrite:
         with self._reply.lock:
             if self._restarts:
                 status, bad_link = self._restart_status(), self._peers.own_link
-            is_ready = status == Status.SUCCESS
-            offers = SYNC_OFFER + self._sync_offers
-            reply = op_reply(status, offers if is_ready else self.mirror_refusal)
+            reply = op_reply(status, self.mirror_refusal)
             reply.firstBadLink = bad_link
             self._reply.send(reply)
             self._has_replied = True
@@ -358,9 +353,7 @@ class BlockWrite:
         except (LinkError, PeerError, RemoteFault) as error:
             return self._give_up_mirror(error)
         self.watch_mirror(lambda: None)
-        if reply.status == Status.SUCCESS:
-            self._sync_offers = reply.message
-        else:
+        if reply.status != Status.SUCCESS:
             self.mirror_refusal = reply.message
         return reply.status, reply.firstBadLink or _blamed(reply.status, self._request.targets[0])
 

@@ -43,14 +43,13 @@ def test_empty_data_units_get_no_replica(striped: StripedCluster) -> None:
     assert relay.connections == 0
 
 
-def test_a_flush_has_no_effect(striped: StripedCluster, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_flush_has_no_effect(striped: StripedCluster) -> None:
     with striped.writer() as writer:
         for at in range(0, len(DATA), 1001):
             writer.write(DATA[at : at + 1001])
             writer.flush(sync=at == 0)
             writer.update_length()
     assert striped.check_units(DATA) == [WHOLE, WHOLE, [0, 3, 4]]
-    assert caplog.messages == ["/f: a sync has no effect on an erasure-coded file"]
 
 
 def test_a_spare_datanode_replaces_one_that_is_dead_at_the_start(striped: StripedCluster) -> None:

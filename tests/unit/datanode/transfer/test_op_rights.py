@@ -22,7 +22,6 @@ NEEDED = {
     Op.BLOCK_GROUP_CHECKSUM: AccessMode.READ,
     Op.REQUEST_SHORT_CIRCUIT_FDS: AccessMode.READ,
     Op.WRITE_BLOCK: AccessMode.WRITE,
-    Op.SYNC_BLOCK: AccessMode.WRITE,
     Op.TRANSFER_BLOCK: AccessMode.COPY,
     Op.COPY_BLOCK: AccessMode.COPY,
     Op.REPLACE_BLOCK: AccessMode.REPLACE,

@@ -34,7 +34,6 @@ from hdfsd.wire.messages import data_transfer
 from hdfsd.wire.packets import (
     NOTICE_SEQNO,
     OP_PREFIX_BYTES,
-    SYNC_OFFER,
     Op,
     Stage,
     Status,
@@ -255,7 +254,6 @@ def test_an_ordinary_block_needs_no_receiver(
         ReplicaFiles, "sync", lambda one: sync(one) or synced.append(one.kept_bytes)
     )
     writing = lab.Writing(nodes, lab.block())
-    assert writing.reply.message == 3 * SYNC_OFFER
     writing.send(0, DATA)
     writing.finish(len(DATA))
     assert synced == [len(DATA)] * 3 * syncs
