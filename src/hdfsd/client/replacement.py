@@ -1,4 +1,4 @@
-"""Adapter. Writes a whole file so that a failure keeps the file that it would have replaced.
+"""Adapter. Writes a whole file so that a failure keeps the file that it would have replaced (P28).
 
 This is the one routine of fsspec, the shell, the copies and the gateways. Its caller creates and
 fills the file, and then calls `commit`, or `discard` after any failure.

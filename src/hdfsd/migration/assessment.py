@@ -12,6 +12,7 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.base.java_options import properties_in
 from hdfsd.config.checks.review import Daemon, review
 from hdfsd.config.configuration import Configuration
+from hdfsd.config.fields import is_set, uses_kerberos
 from hdfsd.config.keys import DEFAULTS, KEYS, Effect
 from hdfsd.config.protection.java_protections import effects_of, zookeeper_tls
 from hdfsd.doctor import failover_rules, settings_rules
@@ -25,6 +26,7 @@ from hdfsd.migration.steps import Nameservice
 
 _OF_THE_START = (*settings_rules.OF_VALUES, failover_rules.fencing_unusable)
 _DAEMONS = (Daemon.NAMENODE, Daemon.DATANODE, Daemon.JOURNALNODE, Daemon.FAILOVER)
+_ELECTION_ACL = "ha.zookeeper.acl"
 _NAMES = "dfs.namenode.name.dir"
 _TAILING = "dfs.ha.tail-edits.in-progress"
 HADOOP_3_3_LAYOUT = -66
@@ -65,6 +67,13 @@ def different_settings(conf: Configuration, services: Sequence[Nameservice]) -> 
         texts.append(
             f"{_NAMES} is not set: hdfsd uses {conf.get(_NAMES)}, where Hadoop does not look. Set"
             " the directories of all daemons before you take the way out"
+        )
+    is_elected = conf.get_bool("dfs.ha.automatic-failover.enabled")
+    if is_elected and uses_kerberos(conf) and not is_set(conf, _ELECTION_ACL):
+        texts.append(
+            f"{_ELECTION_ACL} is not set: if ZooKeeper has SASL, hdfsd's controllers close the"
+            " election to others. If Hadoop's controllers have no JAAS file, set it to"
+            " world:anyone:rwcda and restart hdfsd's before you take the way out"
         )
     return list(dict.fromkeys(texts))
 

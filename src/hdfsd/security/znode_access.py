@@ -1,4 +1,4 @@
-"""Core. Decides the ACL of the znodes that the NameNodes of a secure site own.
+"""Core. Decides the ACL of the znodes that the NameNodes of a secure site own (P29).
 
 Everybody may read them, because they hold only addresses and transaction ids, and `hdfsd doctor`
 reads them for any user. Only the NameNodes' principals may change them. Open znodes are closed only

@@ -72,3 +72,14 @@ def test_a_lasting_default_directory_is_named_for_the_way_out() -> None:
     assert not any("name.dir" in text for text in assessment.different_settings(conf, []))
     lasting = conf.with_defaults({"dfs.namenode.name.dir": "/home/ann/name"})
     assert "hdfsd uses /home/ann/name" in assessment.different_settings(lasting, [])[-1]
+
+
+def test_a_closed_election_is_named_for_the_way_out() -> None:
+    def is_named(**keys: str) -> bool:
+        conf = settings(**{"dfs.ha.automatic-failover.enabled": "true"}, **keys)
+        return any("JAAS" in text for text in assessment.different_settings(conf, []))
+
+    secure = {"hadoop.security.authentication": "kerberos"}
+    assert is_named(**secure)
+    assert not is_named()
+    assert not is_named(**secure, **{"ha.zookeeper.acl": "world:anyone:rwcda"})

@@ -1,4 +1,4 @@
-"""Core. Decides which values of settings a page may show.
+"""Core. Decides which values of settings a page may show (P29).
 
 A value is shown only if it is known to be harmless: `keys.tsv` lists its key without marking it as
 a secret, it is made only from such keys, and it has no URI with credentials.
