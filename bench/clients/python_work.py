@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import os
 import sys
+import uuid
 from functools import cache
 from time import perf_counter
 from typing import Any
@@ -26,7 +27,10 @@ COLUMNS, GROUPS, GROUP_ROWS = 20, 8, 32_768
 PARTS = [f"/set/{number}.parquet" for number in range(FILES)]
 PIECE = os.urandom(MIB)
 CHOSEN_COLUMNS = ["c2", "c9", "c15"]
-NEW_FILES = {f"/piped/{number}": PIECE[:4096] for number in range(16)}
+
+
+def new_files() -> dict[str, bytes]:
+    return {f"/piped/{uuid.uuid4().hex}": PIECE[:4096] for _ in range(16)}
 
 
 def random_table(columns: int, rows: int) -> Any:
@@ -75,7 +79,7 @@ class Work:
         assert len(self.fs.cat(PARTS)) == FILES
 
     def pipe(self) -> None:
-        self.fs.pipe(NEW_FILES)
+        self.fs.pipe(new_files())
 
     def info(self) -> None:
         assert self.fs.info("/large")["size"] == LARGE_MIB * MIB
@@ -100,7 +104,7 @@ class HdfsdWork(Work):
         Work(arrow_filesystem(self.fs)).data_set()
 
     def pipe_overlapped(self) -> None:
-        self.fs.pipe(NEW_FILES, batch_size=8)
+        self.fs.pipe(new_files(), batch_size=8)
 
 
 class ArrowWork(Work):
@@ -115,7 +119,7 @@ class ArrowWork(Work):
                 assert file.read(1 << 16)
 
     def pipe(self) -> None:
-        for path, content in NEW_FILES.items():
+        for path, content in new_files().items():
             with self.fs.open_output_stream(path) as file:
                 file.write(content)
 
