@@ -17,8 +17,9 @@ from hdfsd.ports.network import Network
 from hdfsd.transfer.probes import any_machine_answers
 
 CONNECT_MS = 2_000
-PAUSE_S_MIN, PAUSE_S_MAX = 1, 60
-"""The pause between two surveys doubles, so servers that start a little later are found soon."""
+PAUSE_S, SURVEY_ROUNDS = 2, 30
+"""A server that does not answer is tried after each pause, so that it is a witness soon after its
+return. The others are visited once in so many rounds."""
 
 
 class Witnesses:
@@ -29,17 +30,18 @@ class Witnesses:
 
     async def survey(self, network: Network) -> None:
         """Keeps the IP addresses of the witnesses up to date, until it is cancelled."""
-        pause_s = PAUSE_S_MIN
         while True:
-            servers = [one for one in self._servers() if not _is_loopback(one.host)]
-            self._known = {one: at for one, at in self._known.items() if one in servers}
-            for server in servers:
-                with suppress(ConnectFailed):
-                    visit = await network.connect(server, _Visit, deadline_ms=CONNECT_MS)
-                    if visit.remote_ip:
-                        self._known[server] = Address(visit.remote_ip, server.port)
-            await asyncio.sleep(pause_s)
-            pause_s = min(2 * pause_s, PAUSE_S_MAX)
+            reached: set[Address] = set()
+            for _ in range(SURVEY_ROUNDS):
+                servers = [one for one in self._servers() if not _is_loopback(one.host)]
+                self._known = {one: at for one, at in self._known.items() if one in servers}
+                for server in [one for one in servers if one not in reached]:
+                    with suppress(ConnectFailed):
+                        visit = await network.connect(server, _Visit, deadline_ms=CONNECT_MS)
+                        reached.add(server)
+                        if visit.remote_ip:
+                            self._known[server] = Address(visit.remote_ip, server.port)
+                await asyncio.sleep(PAUSE_S)
 
     async def is_cut_off(self, network: Network, silent: Address, within_ms: int) -> bool:
         """Returns whether neither the machine of a silent peer nor any witness answers. Without a
