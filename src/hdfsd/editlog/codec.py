@@ -89,14 +89,18 @@ def encode(op: EditOp, txid: int) -> bytes:
     number out of range) or the frame is above OP_BYTES_MAX.
     """
     try:
-        fields = _ENCODERS[type(op)](op)
-        frame = _HEAD.pack(op.OPCODE, len(fields) + 12, txid) + fields
+        frame = framed(op.OPCODE, txid, _ENCODERS[type(op)](op))
     except (struct.error, OverflowError, ValueError, TypeError) as error:
         raise IllegalArgument(f"{op.NAME} does not fit into the edit log: {error}") from error
-    if len(frame) > OP_BYTES_MAX - CHECKSUM_BYTES:
+    if len(frame) > OP_BYTES_MAX:
         raise IllegalArgument(
             f"{op.NAME} takes {len(frame)} bytes; an edit log op has at most {OP_BYTES_MAX}"
         )
+    return frame
+
+
+def framed(opcode: int, txid: int, fields: bytes) -> bytes:
+    frame = _HEAD.pack(opcode, len(fields) + 12, txid) + fields
     return frame + _CHECKSUM.pack(crc32(frame))
 
 

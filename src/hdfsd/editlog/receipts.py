@@ -12,16 +12,19 @@ is the start of the successor's segment.
 
 from __future__ import annotations
 
-from base64 import b64decode, b64encode
+from binascii import a2b_base64, b2a_base64, hexlify
 from enum import IntEnum
 from typing import NamedTuple
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.twins import restated_in
-from hdfsd.editlog import ops
+from hdfsd.editlog import codec, ops
 from hdfsd.editlog.ops import EditOp
+from hdfsd.wire.writables import write_bytes, write_text, write_vlong
 
 OWNER = "hdfsd.call"
+_HEAD = b"\0" + write_text(OWNER) + write_vlong(32)
+"""The token's version and owner, and the length of the client id in hexadecimal digits."""
 ERROR_CHARS_MAX = 2_000
 """The length at which the message of an error is cut. It may quote a request of any size."""
 
@@ -33,6 +36,9 @@ class Outcome(IntEnum):
     """The next edit completes the call."""
     UNCHANGED = 1
     REFUSED = 2
+
+
+_OUTCOMES = {outcome.value: outcome for outcome in Outcome}
 
 
 class Receipt(NamedTuple):
@@ -56,13 +62,19 @@ def encode_error(error: RemoteFault) -> bytes:
 
 
 @restated_in("edits::receipt")
-def op_of(receipt: Receipt) -> ops.CancelDelegationTokenOp:
+def encode(receipt: Receipt, txid: int) -> bytes:
+    """Returns the frame of a receipt. Half of a job's changes need one, so this writes the
+    token's fields directly instead of making an op."""
     client_id, call_id, wall_ms, outcome, reply = receipt
-    return ops.CancelDelegationTokenOp(
-        ops.DelegationTokenIdentifier(
-            OWNER, client_id.hex(), b64encode(reply).decode(), 0, wall_ms, call_id, outcome.value
-        )
+    fields = b"%b%b%b\0%b%b%c" % (
+        _HEAD,
+        hexlify(client_id),
+        write_bytes(b2a_base64(reply, newline=False)),
+        write_vlong(wall_ms),
+        write_vlong(call_id),
+        outcome,
     )
+    return codec.framed(ops.CancelDelegationTokenOp.OPCODE, txid, fields)
 
 
 def receipt_in(op: EditOp) -> Receipt | None:
@@ -74,9 +86,9 @@ def receipt_in(op: EditOp) -> Receipt | None:
     if token.owner != OWNER or token.issue_date:
         return None
     try:
-        client_id, reply = bytes.fromhex(token.renewer), b64decode(token.real_user)
-        outcome = Outcome(token.master_key_id)
-    except ValueError:
+        client_id, reply = bytes.fromhex(token.renewer), a2b_base64(token.real_user)
+        outcome = _OUTCOMES[token.master_key_id]
+    except (ValueError, KeyError):
         return None  # For Hadoop, this is a valid edit all the same.
     return Receipt(client_id, token.sequence_number, token.max_date, outcome, reply)
 

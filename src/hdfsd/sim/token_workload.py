@@ -91,7 +91,6 @@ class TokenClient:
             self._report(self._proxy.address, f"does not renew {_named(token)}: {reply}")
 
     async def _cancel(self) -> None:
-        """Cancels a token. A repeated call is refused, as in Hadoop, so that proves nothing."""
         token = self._valid.pop(self._process.dice.below(len(self._valid)))
         request = security.CancelDelegationTokenRequestProto(token=to_proto(token))
         if isinstance(await self._call(self._proxy, "cancelDelegationToken", request), Message):

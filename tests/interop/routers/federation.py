@@ -88,7 +88,6 @@ class Federation:
             "dfs.client.failover.proxy.provider.fed": IN_TURN,
             "dfs.client.failover.sleep.max.millis": "2000",
             "dfs.client.failover.random.order": "false",
-            "dfs.namenode.ip-proxy-users": self.user,
             "dfs.namenode.state.context.enabled": "true",
             "dfs.namenode.accesstime.precision": "0",
             f"dfs.namenode.shared.edits.dir.{NAMESERVICE}": cluster.hdfs_site.pop(
@@ -104,6 +103,8 @@ class Federation:
             values[f"dfs.namenode.{self.scheme}-address.{suffix}"] = cluster.at(name, "http")
             values[f"dfs.namenode.name.dir.{suffix}"] = f"file://{cluster.directory(name)}"
         if self.realm is not None:
+            # The other federation shows that repeated calls do not need this key.
+            values["dfs.namenode.ip-proxy-users"] = self.user
             values["dfs.federation.router.kerberos.principal"] = f"{PRINCIPAL}@{NAME}"
         return values
 

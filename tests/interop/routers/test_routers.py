@@ -213,6 +213,21 @@ def test_a_call_repeated_through_the_other_router_runs_once(
         assert actives[NAMESERVICE] == other_than(old)
 
 
+def test_the_parts_of_one_call_are_not_taken_for_its_repetitions(fed: Federation) -> None:
+    """On a mount with several destinations, a router makes `mkdirs` and `create` with one id."""
+    destinations = (f"{NAMESERVICE},single", "/at/all", "-order", "HASH_ALL")
+    fed.shell.must("dfsrouteradmin", "-add", "/all", *destinations)
+    for name in ROUTERS:
+        made = ("dfs", "-mkdir", "-p", f"hdfs://{fed.cluster.at(name)}/all/{name}")
+        wait_for(
+            f"{name} knows the mount",
+            lambda: fed.shell.must(*made) or name in fed.direct("nn9", "-ls", "-R", "/at"),  # noqa: B023
+        )
+    fed.shell.must("dfs", "-put", "-", f"/all/{ROUTERS[0]}/file", stdin=b"text")
+    assert fed.shell.must("dfs", "-cat", f"/all/{ROUTERS[0]}/file") == "text"
+    fed.shell.must("dfsrouteradmin", "-rm", "/all")
+
+
 def test_the_routers_could_read_every_bean(fed: Federation) -> None:
     for name in ROUTERS:
         assert "JSONException" not in fed.cluster.log(name)

@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Any
 
 import pytest
 
@@ -11,8 +12,8 @@ from hdfsd.editlog.receipts import (
     CallReader,
     Outcome,
     Receipt,
+    encode,
     encode_error,
-    op_of,
     receipt_in,
 )
 from hdfsd.namespace.query.inotify_events import events_of
@@ -20,6 +21,10 @@ from hdfsd.namespace.query.inotify_events import events_of
 CLIENT = b"0123456789abcdef"
 LEADING = Receipt(CLIENT, 7, 1_700_000_000_000, Outcome.CHANGED)
 CHMOD = ops.SetPermissionsOp("/f", 0o600)
+
+
+def op_of(receipt: Receipt) -> Any:
+    return codec.decode_frame(encode(receipt, 5), 0)[0]
 
 
 def calls_in(*edits: ops.EditOp) -> list[Receipt | None]:
@@ -30,7 +35,8 @@ def calls_in(*edits: ops.EditOp) -> list[Receipt | None]:
 @pytest.mark.parametrize("outcome", Outcome)
 def test_a_receipt_survives_the_codec_and_has_no_event(outcome: Outcome) -> None:
     receipt = LEADING._replace(call_id=(1 << 31) - 1, outcome=outcome, reply=bytes(range(256)))
-    op, _, _ = codec.decode_frame(codec.encode(op_of(receipt), 5), 0)
+    op = op_of(receipt)
+    assert codec.encode(op, 5) == encode(receipt, 5)
     assert receipt_in(op) == receipt
     assert events_of(op) == []
 

@@ -9,7 +9,7 @@ from typing import Concatenate, ParamSpec, TypeVar, cast
 from hdfsd.base.errors import IOFault, NotReplicatedYet, RemoteFault, RetriableError, SafeModeFault
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.editlog.ops import NO_CALL_ID, NO_CLIENT_ID, EditOp
-from hdfsd.editlog.receipts import Outcome, Receipt, encode_error, op_of
+from hdfsd.editlog.receipts import Outcome, Receipt, encode_error
 from hdfsd.namenode.calls.block_access import BlockAccess
 from hdfsd.namenode.calls.rack_lookups import RackLookups
 from hdfsd.namenode.state.allowed_calls import RULES, refusal
@@ -128,10 +128,10 @@ class HandlerContext:
         says more than that the call has succeeded, and does not follow from the last op."""
         if not ops:
             return
+        receipt = None
         if call.routed_id or not getattr(ops[-1], "client_id", NO_CLIENT_ID):
-            if (receipt := self._receipt(call, Outcome.CHANGED, _content(reply))) is not None:
-                ops = (*ops[:-1], op_of(receipt), ops[-1])
-        self.commit(ops)
+            receipt = self._receipt(call, Outcome.CHANGED, _content(reply))
+        self.state.commit(ops, self.clock.now_ms(), receipt)
         call.is_logged = True
 
     def change(
@@ -197,7 +197,7 @@ class HandlerContext:
         if call.method.facts.memory not in _JOURNALED or not self.state.is_serving:
             return None
         if (receipt := self._receipt(call, outcome, reply)) is not None:
-            self.commit([op_of(receipt)])
+            self.state.commit((), self.clock.now_ms(), receipt)
             call.is_logged = True
         return receipt
 

@@ -6,7 +6,7 @@ The active NameNode commits ops (`commit`: apply, then log); a standby and the l
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Generator, Iterable, Sequence
 from functools import partial
 from typing import Any, Protocol
 
@@ -20,7 +20,7 @@ from hdfsd.blocks.manager import BlockManager
 from hdfsd.config.replicas.caching import CachingSettings
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.config.sizes import Sizes
-from hdfsd.editlog import codec
+from hdfsd.editlog import codec, receipts
 from hdfsd.editlog.limits import check_loadable
 from hdfsd.editlog.ops import CloseOp, EditOp, SetXAttrOp
 from hdfsd.editlog.receipts import CallReader, Receipt
@@ -203,8 +203,10 @@ class NameNodeState:
                     last.block_id, recovery.truncate_to, recovery.source
                 )
 
-    def commit(self, ops: Iterable[EditOp], now_ms: int) -> None:
-        """Applies and logs each op. Raises StandbyError unless this NameNode is active. Raises
+    def commit(self, ops: Sequence[EditOp], now_ms: int, receipt: Receipt | None = None) -> None:
+        """Applies and logs each op, and logs the receipt before the last one, or alone.
+
+        Raises StandbyError unless this NameNode is active. Raises
         IllegalArgument or IOFault, and applies nothing, if an op does not fit into the log or an
         image."""
         log = self.log
@@ -212,7 +214,10 @@ class NameNodeState:
             raise StandbyError(
                 f"this NameNode is {self.ha_state.value} now: its edit log is closed"
             )
-        encoded = [(op, codec.encode(op, txid)) for txid, op in enumerate(ops, log.last_txid + 1)]
+        encoded, txid = [], int(log.last_txid)
+        for count, op in enumerate(ops, 1):
+            txid += 2 if receipt is not None and count == len(ops) else 1
+            encoded.append((op, codec.encode(op, txid)))
         for op, frame in encoded:
             if len(frame) > log.op_bytes_max:
                 raise IllegalArgument(
@@ -222,7 +227,11 @@ class NameNodeState:
             check_loadable(op, frame)
             if self.namespace.stored_names.is_any_full:
                 self.namespace.stored_names.check(op)
+        if receipt is not None and not ops:
+            self.applied_txid = log.append(receipts.encode(receipt, txid + 1))
         for op, frame in encoded:
+            if receipt is not None and frame is encoded[-1][1]:
+                log.append(receipts.encode(receipt, txid - 1))
             try:
                 self._apply(op, now_ms, is_strict=type(op) is not CloseOp)
             except Exception as error:

@@ -31,7 +31,7 @@ from hdfsd.sim.ports.key_provider import SimKeyProvider
 from hdfsd.sim.ports.randomness import SimDice
 from hdfsd.sim.ports.world import Process, SimWorld
 from hdfsd.sim.repeats.caller import Caller
-from hdfsd.sim.repeats.stories import MAY_FAIL, STORIES
+from hdfsd.sim.repeats.stories import MAY_FAIL, STORIES, WITH_BLOCKS
 from hdfsd.sim.repeats.trial import NoData, Trial
 from hdfsd.sim.seed_result import Scenario, SeedResult, Watch, run_scenario
 from hdfsd.sim.token_workload import TOKEN_OPTIONS
@@ -62,6 +62,7 @@ SLOW_SYNCS = DiskFaults(sync_ms=(4.0, 6.0), stall_chance=0.0)
 TEARS_CHANCE = 0.3
 """The share of seeds that aim at power cuts which keep only a part of a call's edits. They have one
 JournalNode with slow syncs, and no other faults."""
+UPGRADE, UPGRADE_CHANCE = "rollingUpgrade", 0.15
 NAME_CHARS = (1, 250)
 """The lengths of a trial's name. A long edit is more often torn from its receipt."""
 
@@ -74,10 +75,11 @@ class RepeatRun(ClusterRun):
     def __init__(
         self, world: SimWorld, mix: ClusterMix, dice: SimDice, methods: Sequence[str]
     ) -> None:
+        self._methods = list(methods)
         super().__init__(world, mix, dice)
         self.cluster.kms = SimKeyProvider(zone_client.KEY)
+        self.cluster.on_image = None  # The check of F4 would count the images that trials request.
         self._dice = dice.fork("trials")
-        self._methods = list(methods)
         self._dice.shuffle(self._methods)
         self._trials: Counter[str] = Counter()
         self._tears = mix.layout is ONE_JOURNAL
@@ -90,7 +92,7 @@ class RepeatRun(ClusterRun):
         return BlockCluster(
             self.world,
             mix.options,
-            datanodes=2,
+            datanodes=0 if UPGRADE in self._methods else 2,
             restart_ms=mix.restart_ms,
             session_ms=mix.session_ms,
             layout=mix.layout,
@@ -176,6 +178,14 @@ class RepeatRun(ClusterRun):
                 process.kill()
 
 
+def _methods(dice: SimDice) -> list[str]:
+    """Draws the stories of a seed. A DataNode's part in a rolling upgrade is not simulated, so the
+    seeds with that story have no DataNodes."""
+    if dice.chance(UPGRADE_CHANCE):
+        return [method for method in STORIES if method not in WITH_BLOCKS] + [UPGRADE] * 10
+    return [method for method in STORIES if method != UPGRADE]
+
+
 def run_seed(
     seed: int, *, watch: Watch | None = None, only: Sequence[str] = (), tears: bool = False
 ) -> SeedResult:
@@ -198,7 +208,7 @@ def run_seed(
     world = SimWorld(f"repeats world {seed}", disk_faults=mix.disk)
     if watch is not None:
         watch(world)
-    run = RepeatRun(world, mix, dice.fork("faults"), only or list(STORIES))
+    run = RepeatRun(world, mix, dice.fork("faults"), only or _methods(dice))
     with simulated_system():
         return run_scenario(
             seed, world, Scenario(mix.describe(), run.scenario, run.cluster.checker, run.counted)

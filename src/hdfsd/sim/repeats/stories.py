@@ -313,3 +313,4 @@ STORIES: dict[str, Story] = {
     "rollingUpgrade": _rolling_upgrade,
 }
 """The story of each method."""
+WITH_BLOCKS = {method for method, story in STORIES.items() if story in (_block, _truncate, _concat)}
