@@ -173,7 +173,8 @@ def modify_directive(
             _check_limit(target, path or before.path or "", demand, replication)
     longest_ms = cache_pools.max_expiry_ms(target)
     expiration = _expiration(info, request.now_ms, longest_ms)
-    if expiration is None and before.expiration is not None:
+    # A directive that never expires would be "too far" ahead of a clock that is behind its own.
+    if expiration is None and before.expiration is not None and longest_ms < EXPIRY_MS_MAX:
         _check_expiration(before.expiration, False, request.now_ms, longest_ms)
     changed = CacheDirective(
         before.directive_id,

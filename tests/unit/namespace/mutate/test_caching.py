@@ -9,7 +9,13 @@ from hdfsd.base.errors import IllegalArgument, InvalidRequest
 from hdfsd.editlog.ops import AddCacheDirectiveInfoOp, CachePool
 from hdfsd.namespace.checks.cache_pools import EXPIRY_MS_MAX
 from hdfsd.namespace.checks.permission import Principal
-from hdfsd.namespace.mutate.caching import Demand, add_directive, add_pool, path_of_request
+from hdfsd.namespace.mutate.caching import (
+    Demand,
+    add_directive,
+    add_pool,
+    modify_directive,
+    path_of_request,
+)
 from hdfsd.namespace.mutate.requests import RequestInfo
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.wire.messages import client_namenode
@@ -42,6 +48,14 @@ def test_a_directive_gets_the_defaults_of_its_pool(namespace: Namespace) -> None
     directive = added(namespace).directive
     assert directive.replication == 3
     assert directive.expiration == NOW_MS + EXPIRY_MS_MAX
+
+
+def test_a_directive_that_never_expires_can_be_modified_with_an_earlier_clock(
+    namespace: Namespace,
+) -> None:
+    namespace.retained.apply(added(namespace))
+    info, earlier = c.CacheDirectiveInfoProto(id=1, replication=2), REQUEST._replace(now_ms=0)
+    assert len(modify_directive(namespace, earlier, info, Demand(0, 0), force=False)) == 1
 
 
 @pytest.mark.parametrize(("millis", "relative"), [(5, True), (NOW_MS + 5, False)])
