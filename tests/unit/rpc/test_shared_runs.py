@@ -54,6 +54,8 @@ STAT = c.GetFileInfoRequestProto(src="/f").SerializeToString()
 HOSTS = ("10.0.0.1", "10.0.0.2")
 TURNS = 120
 CALLS_PER_TURN_MAX = 6
+NO_WAITING = {"hdfsd__write__second-replica__required": "false"}
+"""No DataNode returns during a turn, so addBlock must not wait for one."""
 
 
 class Peer(RecordingTransport):
@@ -133,7 +135,7 @@ async def test_replies_edits_audit_log_and_counts_are_those_of_python(
     caplog.set_level(logging.INFO, AUDIT)
     logs = RecordedAudit(), RecordedAudit()
     shared, python = twins = [
-        ServedNameNode(extension=extension, audit=log if is_audited else None, **keys)
+        ServedNameNode(extension=extension, audit=log if is_audited else None, **keys | NO_WAITING)
         for extension, log in zip((True, False), logs, strict=True)
     ]
     calls = RandomCalls(seed, python)

@@ -28,6 +28,7 @@ from tests.unit.rpc.scheduling.test_scheduler import FAIR
 from tests.unit.rpc.test_runs import mkdirs
 from tests.unit.rpc.test_shared_runs import (
     HOSTS,
+    NO_WAITING,
     STAT,
     Peer,
     _constants,  # noqa: F401 - a fixture
@@ -73,12 +74,12 @@ def record_order(node: ServedNameNode) -> list[int]:
 async def test_random_turns_equal_their_calls_one_by_one(
     seed: int, is_native: bool, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # No DataNode reports or returns during a turn, so addBlock need not wait for that.
+    # No DataNode reports during a turn, so addBlock need not wait for that.
     monkeypatch.setattr(client_files, "ADD_BLOCK_WAIT_MS", -(10**9))
     caplog.set_level(logging.INFO, AUDIT)
     logs = RecordedAudit(), RecordedAudit()
-    mixed = ServedNameNode(extension=is_native, audit=logs[0])
-    single = ServedNameNode(extension=False, audit=logs[1])
+    mixed = ServedNameNode(extension=is_native, audit=logs[0], **NO_WAITING)
+    single = ServedNameNode(extension=False, audit=logs[1], **NO_WAITING)
     twins, calls = (mixed, single), RandomCalls(seed, single)
     places = list(product(USERS, HOSTS, (1, 2)))[:15]
     peers = [
