@@ -133,6 +133,8 @@ class Federation:
                 "keytab.file": str(self.realm.keytab(PRINCIPAL)),
                 "kerberos.internal.spnego.principal": f"HTTP/localhost@{NAME}",
             }
+        resolvers = "org.apache.hadoop.hdfs.server.federation.resolver"
+        values["file.resolver.client.class"] = f"{resolvers}.MultipleDestinationMountTableResolver"
         return {f"dfs.federation.router.{key}": value for key, value in values.items()} | {
             "hadoop.zk.address": cluster.at("zk"),
             "zk-dt-secret-manager.zkConnectionString": cluster.at("zk"),

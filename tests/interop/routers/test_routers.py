@@ -51,7 +51,7 @@ def test_files_are_in_the_nameservice_of_their_mount(fed: Federation) -> None:
         assert fed.ours("dfs", "-stat", "%u", f"{mount}/java") == "alice\n"
         created = partial(fed.audited, namenode, "create", f"/at{mount}/java._COPYING_")
         (line,) = wait_for("the line in the audit log", created)
-        assert "(auth:PROXY) via " in line
+        assert ("(auth:PROXY) via " in line) == (fed.realm is not None)
         assert "clientCallId:" in line
     assert "Permission denied" in fed.shell.run("dfs", "-mkdir", "/at/no", user=alice(fed)).err
     assert fed.shell.run("dfs", "-mv", "/a/java", "/b/moved").code == 1
