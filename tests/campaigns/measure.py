@@ -32,7 +32,16 @@ ROOT = Path(__file__).resolve().parents[2]
 SOURCE = ROOT / "src" / "hdfsd"
 PACKAGES = ("namespace", "blocks", "image", "standby", "namenode.state")
 GOAL_PERCENT = 95
-WORLDS = ("blocks", "pipelines", "cluster", "machines", "roles", "cluster-members", "dns")
+WORLDS = (
+    "blocks",
+    "pipelines",
+    "cluster",
+    "machines",
+    "roles",
+    "cluster-members",
+    "dns",
+    "repeats",
+)
 """The simulator's worlds that have NameNodes."""
 WEIGHTS = dict.fromkeys(CAMPAIGNS, 8) | dict.fromkeys(WORLDS, 1) | {"blocks": 4}
 """The share of each part in the time."""

@@ -208,7 +208,9 @@ class FeatureWalk:
                 cut = self.random.randint(0, self._ns.blocks.length(row) if row >= 0 else 0)
                 return c.TruncateRequestProto(src=file, newLength=cut, clientName=WRITER)
             case "concat":
-                return c.ConcatRequestProto(trg=file, srcs=[f"{file[:-1]}{pick('wxyz')}"])
+                names = (file[:-1] + name for name in "wxyz" if name != file[-1])
+                siblings = [one for one in names if self._ns.lookup(one) >= 0]
+                return c.ConcatRequestProto(trg=file, srcs=[pick(siblings or [file])])
             case "delete":
                 return c.DeleteRequestProto(src=other, recursive=True)
             case "rename2":

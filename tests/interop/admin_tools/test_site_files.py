@@ -29,6 +29,11 @@ COMMAND_LINES = (
     ("-fs", "local"),
     ("-D", "dfs.name.dir=/z", "-ls", "-fs", "x"),
 )
+OWN_DEFAULTS = (
+    *(f"dfs.namenode.{name}.dir" for name in ("name", "edits", "checkpoint", "checkpoint.edits")),
+    *("dfs.datanode.data.dir", "dfs.journalnode.edits.dir"),
+    "dfs.namenode.retrycache.expirytime.millis",
+)
 Ask = Callable[..., dict[str, Any]]
 
 
@@ -55,8 +60,14 @@ def _on_one_line(values: dict[str, str]) -> dict[str, str]:
     }
 
 
-def _same_keys(conf: Configuration, theirs: dict[str, str]) -> dict[str, str]:
-    return _on_one_line({key: conf.get(key) or "" for key in theirs})
+def _differences(conf: Configuration, theirs: dict[str, str]) -> dict[str, str]:
+    """Returns our values that are not Hadoop's, except for the defaults that we have changed."""
+    ours, theirs = _on_one_line({key: conf.get(key) or "" for key in theirs}), _on_one_line(theirs)
+    return {
+        key: value
+        for key, value in ours.items()
+        if value != theirs[key] and not (key in OWN_DEFAULTS and conf.source(key) == "default")
+    }
 
 
 @pytest.mark.parametrize("name", SITE_FILES)
@@ -65,7 +76,7 @@ def test_every_value_of_a_site_file(ask: Ask, tmp_path: Path, name: str) -> None
     write_site(tmp_path, content)
     theirs = ask(tmp_path)["values"]
     conf, _ = configuration_of(["--config", str(tmp_path)])
-    assert _same_keys(conf, theirs) == _on_one_line(theirs)
+    assert _differences(conf, theirs) == {}
     assert {key: theirs.get(DEPRECATED.get(key, key)) for key in expected} == expected
 
 
@@ -83,7 +94,7 @@ def test_a_command_line(ask: Ask, tmp_path: Path, words: tuple[str, ...]) -> Non
     answer = ask(tmp_path, *words)
     conf, rest = configuration_of(["--config", str(tmp_path), *words])
     assert rest == answer["rest"]
-    assert _same_keys(conf, answer["values"]) == _on_one_line(answer["values"])
+    assert _differences(conf, answer["values"]) == {}
 
 
 def test_lists_and_addresses(ask: Ask, tmp_path: Path) -> None:

@@ -1,7 +1,8 @@
 """`hdfsd oev` and Hadoop's OfflineEditsViewer produce the same bytes in every direction.
 
 Hadoop can't write back a truncation within a block (it looks for the block in the wrong element) or
-the two quota ops that it no longer writes. Ours can, so these are left out here.
+the two quota ops that it no longer writes. Ours can, so these are left out here. So are the
+blanks around names, which Hadoop's reader drops, and the two fields of OP_ADD that it omits.
 """
 
 from __future__ import annotations
@@ -30,6 +31,9 @@ RECORD = re.compile("  <RECORD>.*?  </RECORD>\n", re.DOTALL)
 NOT_WRITTEN_BY_HADOOP = re.compile(
     "OP_SET_NS_QUOTA|OP_CLEAR_NS_QUOTA|OP_TRUNCATE.*<BLOCK>", re.DOTALL
 )
+BLANK = r"(?:\s|&#13;|\\00[01].;)"
+OUTER_BLANKS = re.compile(rf"<(\w+)>(?:{BLANK}[^<]*|[^<]*{BLANK})</\1>")
+OUR_FIELDS = re.compile(rb"(<OPCODE>OP_ADD</OPCODE>.*?</RPC_CALLID>\n).*?(    </DATA>)", re.DOTALL)
 
 
 class Pair:
@@ -44,8 +48,8 @@ class Pair:
         words = (*flags, "-p", processor, "-i", str(source), "-o")
         self.shell.must("oev", *words, str(theirs))
         assert main([*words, str(ours)]) == 0
-        assert ours.read_bytes() == theirs.read_bytes()
-        return ours.read_bytes()
+        assert OUR_FIELDS.sub(rb"\1\2", ours.read_bytes()) == theirs.read_bytes()
+        return theirs.read_bytes()
 
 
 @pytest.fixture(scope="module")
@@ -66,8 +70,9 @@ def document_of(segment: Path, root: Path) -> Path:
     """The segment as XML, without the records that Hadoop can't write back."""
     path = root / f"{segment.name}.xml"
     assert main(["-i", str(segment), "-o", str(path)]) == 0
-    text = path.read_text()
-    kept = [r for r in RECORD.findall(text) if not NOT_WRITTEN_BY_HADOOP.search(r)]
+    text = OUR_FIELDS.sub(rb"\1\2", path.read_bytes()).decode()
+    records = (one for one in RECORD.findall(text) if not OUTER_BLANKS.search(one))
+    kept = [one for one in records if not NOT_WRITTEN_BY_HADOOP.search(one)]
     path.write_text(text[: text.index("  <RECORD>")] + "".join(kept) + "</EDITS>\n")
     return path
 
@@ -86,6 +91,15 @@ def test_binary_to_xml_and_back_and_statistics(pair: Pair, name: str, tmp_path: 
 
 def counts_total(counts: bytes) -> int:
     return sum(int(line.rpartition(b":")[2]) for line in counts.splitlines()[1:])
+
+
+def test_hadoop_reads_a_document_with_our_further_fields(pair: Pair, tmp_path: Path) -> None:
+    document, output = tmp_path / "edits.xml", str(tmp_path / "edits")
+    assert main(["-i", str(segment_of("edits_compressed", tmp_path)), "-o", str(document)]) == 0
+    assert OUR_FIELDS.sub(rb"\1\2", text := document.read_bytes()) != text
+    kept = RECORD.sub(lambda one: "" if "<BLOCK>" in one[0] else one[0], text.decode())
+    document.write_text(kept)
+    pair.shell.must("oev", "-p", "binary", "-i", str(document), "-o", output)
 
 
 def test_renumbered(pair: Pair, tmp_path: Path) -> None:

@@ -28,6 +28,8 @@ def started() -> Iterator[Cluster]:
 @pytest.fixture
 def site(started: Cluster) -> Cluster:
     started.heal()
+    for path in started.fs.ls("/", detail=False):  # The open files of one test would be counted.
+        started.fs.rm(path, recursive=True)
     return started
 
 
@@ -57,7 +59,8 @@ def test_a_replication_of_two_continues_on_one_datanode_and_is_reported(site: Cl
         file.write(b"b")
         file.flush()
         assert not is_counted()
-        holders[0].kill()
+        for name in {"dn1", "dn2", "dn3"} - {holders[0].id}:
+            site[name].kill()
         file.write(b"c")
         file.flush()
         wait_for("the metric", is_counted)
