@@ -96,7 +96,8 @@ def counts_total(counts: bytes) -> int:
 def test_hadoop_reads_a_document_with_our_further_fields(pair: Pair, tmp_path: Path) -> None:
     document, output = tmp_path / "edits.xml", str(tmp_path / "edits")
     assert main(["-i", str(segment_of("edits_compressed", tmp_path)), "-o", str(document)]) == 0
-    assert OUR_FIELDS.sub(rb"\1\2", text := document.read_bytes()) != text
+    text = document.read_bytes()
+    assert OUR_FIELDS.sub(rb"\1\2", text) != text
     kept = RECORD.sub(lambda one: "" if "<BLOCK>" in one[0] else one[0], text.decode())
     document.write_text(kept)
     pair.shell.must("oev", "-p", "binary", "-i", str(document), "-o", output)
