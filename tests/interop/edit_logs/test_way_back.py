@@ -64,11 +64,12 @@ def assert_hadoop_serves(cluster: Cluster, *tops: str) -> None:
 
 
 def changes(cluster: Cluster) -> list[tuple[object, ...]]:
-    """Returns the kinds and paths of the logged edits, except those that allocate ids."""
+    """Returns the kinds and paths of the logged edits, except those that allocate ids, and the
+    record of hdfsd's settings for snapshots."""
     names = ("path", "src", "dst", "snapshot_root", "snapshot_name")
     edits = logged_in(cluster.current("nn"))
     found = [(op.NAME, *(getattr(op, one) for one in names if hasattr(op, one))) for op in edits]
-    return [change for change in found if change[1:]]
+    return [change for change in found if change[1:] not in ((), ("/",))]
 
 
 @pytest.mark.soak

@@ -271,7 +271,8 @@ def replies(cluster: MixedCluster, top: str) -> dict[str, object]:
 
 
 def events(cluster: MixedCluster, first_txid: int, last_txid: int) -> dict[int, Any]:
-    """Returns the inotify events of a range of transactions. Hadoop may send them twice."""
+    """Returns the inotify events of a range of transactions. Hadoop may send them twice, and also
+    shows the xattr in which hdfsd records its settings for snapshots."""
     found = {}
     while first_txid <= last_txid:
         request = c.GetEditsFromTxidRequestProto(txid=first_txid)
@@ -279,7 +280,7 @@ def events(cluster: MixedCluster, first_txid: int, last_txid: int) -> dict[int, 
         found |= {batch.txid: batch for batch in page.batch if batch.txid <= last_txid}
         assert page.lastTxid >= first_txid
         first_txid = page.lastTxid + 1
-    return found
+    return {txid: one for txid, one in found.items() if b"hdfsd." not in one.SerializeToString()}
 
 
 def current_txid(cluster: MixedCluster) -> int:
