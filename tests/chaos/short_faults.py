@@ -39,6 +39,7 @@ TIMEOUTS = (
     "hdfsd.ha.heartbeat.timeout",
     "hdfsd.ha.standby.hold.timeout",
 )
+NO_SPARE = "Failed to replace a bad datanode on the existing pipeline"
 JOURNAL_PORT = 8485
 SHORT_BACK_OFF_S, LONG_BACK_OFF_S = 8.0, 28.0
 """Cuts that end early in a pause of TCP: Linux retransmits after about 7, 13, 26 and 53 s."""
@@ -129,7 +130,8 @@ class Rounds:
 
     @contextmanager
     def sparing_streams(self) -> Iterator[None]:
-        """Requires that the open files of the clients' machine get no error."""
+        """Requires that the open files of the clients' machine get no error. With Hadoop's
+        defaults, Java's client itself gives a stream up if it finds no third DataNode."""
         first = len(self.clients.calls)
         yield
         self.until_all_write()
@@ -137,6 +139,7 @@ class Rounds:
             f"a writer failed although two DataNodes were healthy: {call}"
             for call in self.clients.calls[first:]
             if call.kind in ACKNOWLEDGEMENTS and call.client.startswith(CLIENT) and call.error
+            if not (self.site.is_minimal and NO_SPARE in call.error)
         ]
 
     # Faults.

@@ -25,6 +25,7 @@ from hdfsd.base.errors import (
     FileAlreadyExists,
     HdfsdError,
     IOFault,
+    NSQuotaExceeded,
     RecoveryInProgress,
 )
 from hdfsd.client.access import STICKY, Access, first_mode
@@ -182,7 +183,13 @@ class Replacement:
         except TAKEN as error:
             has_writer = isinstance(error, AlreadyBeingCreated)
             has_lost_writer = isinstance(error, RecoveryInProgress)
-        writer = self._create(create, own := hidden_sibling(self._path), new)
+        try:
+            writer = self._create(create, own := hidden_sibling(self._path), new)
+        except NSQuotaExceeded:
+            if has_writer:
+                raise
+            self._files.delete(usual)  # The quota has room for only one of the two siblings.
+            return self._create(create, usual, new)
         with suppress(HdfsdError, OSError):
             if has_lost_writer or (not has_writer and self._is_leftover(usual, own)):
                 self._files.delete(usual)

@@ -16,7 +16,6 @@ from dataclasses import replace
 import google_crc32c
 
 from hdfsd.base.errors import HdfsdError, IOFault, LinkError
-from hdfsd.base.paths import SNAPSHOT_DIRECTORY
 from hdfsd.copying.aliases import is_linked, stored
 from hdfsd.copying.attributes import Attributes
 from hdfsd.copying.handles import LocalHandle
@@ -68,7 +67,10 @@ class FileCopier:
             return Action.COPY
         action = self._compare(source, status, target, present)
         if not (self._rules.update or action is Action.SKIP):
-            raise HdfsdError(f"{target} exists and has other bytes; -update replaces it")
+            raise HdfsdError(
+                f"{target} exists and has other bytes. -update replaces it, but copies only the"
+                " contents of a directory, so the target must then name the directory's copy"
+            )
         return action
 
     def _compare(
@@ -76,7 +78,7 @@ class FileCopier:
     ) -> Action:
         """Returns what would make an existing target equal to its source."""
         rules, ours, theirs = self._rules, source.handle, target.handle
-        if status.length <= present.length and f"/{SNAPSHOT_DIRECTORY}/" not in source.path:
+        if status.length <= present.length:
             with reading():
                 status = replace(status, length=ours.readable_length(status))
         action = rules.action_if_equal(status, present)

@@ -22,8 +22,9 @@ def note_of(crc: int, length: int, tag: str) -> dict[str, str]:
 
 
 def noted_crc(head: Head) -> int | None:
-    """Returns the CRC32C in an object's metadata, unless another program has changed the object and
-    kept its metadata. With keys of KMS or of the client, an ETag says nothing about the bytes."""
+    """Returns the CRC32C in an object's metadata, or None if the length or the ETag shows that
+    another program has changed the object. If KMS or the client has the key, the ETag says nothing
+    about the bytes, so only the length is compared."""
     notes = {name.lower(): value for name, value in head.get("Metadata", {}).items()}
     found = re.fullmatch(r"([0-9a-f]{8}) (\d+) (\S+)", notes.get(NOTE, ""))
     if found is None or found[2] != str(head["ContentLength"]):

@@ -186,7 +186,7 @@ class Replay:
 
     def _give_up_move(self, old: str, new: str) -> list[Place]:
         """Handles an entry that was parked in another zone than that of its destination. A file is
-        deleted, so that `fill` copies it. Returns the directories where it may have been."""
+        deleted, so that `fill` copies it. Returns the directories in which it may be parked."""
         top, status, job = self._target, status_at(self._source / new), self._copy.job
         if status is not None and status.is_directory:
             raise IOFault(f"{top / old} can't be moved to {top / new}, which is in another zone")

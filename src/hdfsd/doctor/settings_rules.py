@@ -264,21 +264,17 @@ def observer_reads_without_state(cluster: Cluster) -> Iterator[Finding]:
 def directory_in_tmp(cluster: Cluster) -> Iterator[Finding]:
     """Reports data in Hadoop's default directories, which are lost when the machine restarts."""
     for node in cluster.namenodes():
-        conf = node.settings.value
-        if conf is None:
-            continue
-        name = conf.scoped(node.addresses.nameservice, node.addresses.node_id).get(DIRECTORIES[0])
-        if (name or "").removeprefix("file://").startswith(TEMPORARY):
-            yield _temporary(node.at, name or "", DIRECTORIES[0])
+        if f'"{TEMPORARY}' in str(node.bean("NameNodeInfo").get("NameDirStatuses", "")):
+            yield _temporary(node.at, DIRECTORIES[0])
     for datanode in cluster.datanodes():
         if f'"{TEMPORARY}' in str(datanode.info().get("VolumeInfo", "")):
-            yield _temporary(f"DataNode {datanode.row.name}", TEMPORARY + "…", DIRECTORIES[1])
+            yield _temporary(f"DataNode {datanode.row.name}", DIRECTORIES[1])
 
 
-def _temporary(subject: str, path: str, key: str) -> Finding:
+def _temporary(subject: str, key: str) -> Finding:
     return warning(
         subject,
-        f"its data is in {path}, which many systems empty at a restart",
+        f"its data is in {TEMPORARY}…, which many systems empty at a restart",
         f"stop the daemon, move the directory to a lasting place and set {key}",
     )
 

@@ -1,8 +1,8 @@
 """Adapter. Closes the wrappers of files that a program has left open, such as a text file's.
 
-A wrapper holds data back until it is closed. Python closes it only late in its exit, when no thread
-can reach the cluster any more. A file has no reference to its wrappers, so they are looked up among
-the objects of the process.
+A wrapper holds data back until it is closed. Python closes wrappers only late in its exit, when no
+thread can reach the cluster any more. A file has no reference to its wrappers, so they are looked
+up among the objects of the process.
 """
 
 from __future__ import annotations

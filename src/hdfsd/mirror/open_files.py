@@ -37,8 +37,8 @@ def _reported(directory: Place) -> dict[str, int]:
 def _listed(top: Place, snapshot: str = "") -> Iterator[tuple[str, int]]:
     """Finds the open files by listing the whole tree, for a NameNode without listOpenFiles.
 
-    The walk follows the snapshot, where no rename can hide a file from it. A snapshot shows every
-    file as closed, so the current directory of the same name says which ones really are."""
+    The walk follows the snapshot, where no rename can hide a file from it. A snapshot may show an
+    open file as closed, so the current directory of the same name says which ones really are."""
     waiting = [""]
     while waiting:
         directory = waiting.pop()

@@ -21,7 +21,7 @@ def turn_around(
     source: Place, target: Target, say: Callable[[str], None], *, discards: bool
 ) -> frozenset[str]:
     """Lists what the target has beyond the snapshot that `source` was promoted with, and returns
-    the modified files among it. Raises NeedsOperator for any loss, unless it `discards`."""
+    the modified files among it. Without `discards`, any loss raises NeedsOperator."""
     last = target.state.last
     # The two sides may have different parts of these files. The first round compares them.
     growing = Records(source).open_files(last)
@@ -51,8 +51,8 @@ def turn_around(
 
 
 def _losses(source: Place, target: Target, written: Collection[str]) -> Changes:
-    """Takes a candidate, and returns its changes. `written` names the files that have been open
-    since the last complete snapshot, which count only if the other side lacks something of them."""
+    """Takes a temporary snapshot of the target, and returns its changes since the last complete
+    one. The `written` files were open since then, and count if the source lacks their bytes."""
     found, last, top = target.all_changes(), target.state.last, target.stored(target.place)
     before, after = top.in_snapshot(last), top.in_snapshot(CANDIDATE)
     promoted = target.stored(source).in_snapshot(last)

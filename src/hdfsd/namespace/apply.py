@@ -54,6 +54,7 @@ from hdfsd.namespace.state.snapshot_history import Freed
 from hdfsd.namespace.state.snapshot_sharing import (
     ACCESS_TIMES,
     WRITES,
+    begins_sharing_writes,
     captures_open_files,
     is_shared,
 )
@@ -758,6 +759,9 @@ def _disallow_snapshot(ns: Namespace, op: ops.DisallowSnapshotOp, now_ms: int) -
 def _create_snapshot(ns: Namespace, op: ops.CreateSnapshotOp, now_ms: int) -> Sequence[Effect]:
     row, record = _snapshottable(ns, op, op.snapshot_root)
     history.record_modification(ns, row)  # Another directory's snapshot may contain this one.
+    if begins_sharing_writes(ns):
+        for file in filter(ns.is_current, sorted(ns.open_files)):
+            history.record_modification(ns, file)
     history.create_snapshot(ns, row, record, op.snapshot_name, op.mtime)
     if captures_open_files(ns):
         history.capture_open_files(ns, row)

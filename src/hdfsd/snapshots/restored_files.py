@@ -113,7 +113,10 @@ class FileRestorer(FileCopier):
         # Blocks never change their bytes, so a file that was left alone need not be read.
         if status.file_id == present.file_id and _blocks(source) == _blocks(target):
             return True
-        if target.handle.is_being_written():
+        if (
+            target.handle.is_being_written()
+            or source.handle.readable_length(status) > status.length
+        ):
             return False
         with reading():
             crc = source.handle.crc(status.length)

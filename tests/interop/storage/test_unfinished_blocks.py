@@ -108,3 +108,18 @@ def test_snapshots_are_readable_after_hadoop_had_the_directory(
             wait_until_readable(cluster, name)
         report = cluster.shell_of(HDFSD).must("fsck", "/", "-includeSnapshots")
         assert "is HEALTHY" in report
+
+
+def test_hadoops_client_reads_the_flushed_bytes_of_an_open_file_in_a_snapshot(
+    hadoop: Hadoop,
+) -> None:
+    with running_server(hadoop, HDFSD, SETTINGS) as cluster:
+        must = cluster.shell_of(HDFSD).must
+        must("dfs", "-mkdir", "/d")
+        must("dfs", "-touch", "/d/stays", "/d/moves")
+        append_and_die(cluster.processes, cluster.conf, {"/d/stays": "one", "/d/moves": "two"})
+        must("dfsadmin", "-allowSnapshot", "/d")
+        must("dfs", "-createSnapshot", "/d", "s")
+        must("dfs", "-mv", "/d/moves", "/away")
+        shown = cluster.shell.must("dfs", "-cat", "/d/.snapshot/s/stays", "/d/.snapshot/s/moves")
+        assert shown == "onetwo"

@@ -11,11 +11,13 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import AccessControl, FileAlreadyExists, FileNotFound, HdfsdError, IOFault
+from hdfsd.base.java.formats import LONG_MAX
 from hdfsd.client.access import Access
 from hdfsd.client.acl_texts import parse_acl_spec
 from hdfsd.client.namenode_files import NameNodeFiles
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.replacement import LEFTOVER_MS, Replacement
+from hdfsd.wire.messages import client_namenode
 from tests.support.fakes.memory_clusters import SUPERUSER, MemoryClusters, memory_clusters
 from tests.unit.client.test_access import admitted
 
@@ -166,6 +168,15 @@ def test_the_leftover_of_a_killed_writer_is_deleted_later(directory: Directory) 
     directory.write(b"new")
     assert sorted(directory.contents().values()) == [b"killed", b"new"]
     directory.hdfs.set_times(left, directory.hdfs.status(left).modified_ms - LEFTOVER_MS, -1)
+    directory.write(b"newer")
+    assert directory.contents() == {"f": b"newer"}
+
+
+def test_a_leftover_does_not_use_up_the_quota(directory: Directory) -> None:
+    directory.reset(SHARED)
+    directory.begin(b"killed")
+    quota = {"namespaceQuota": 3, "storagespaceQuota": LONG_MAX}
+    directory.hdfs.call_active("setQuota", client_namenode.SetQuotaRequestProto(path="/d", **quota))
     directory.write(b"newer")
     assert directory.contents() == {"f": b"newer"}
 

@@ -70,8 +70,12 @@ CASES: Mapping[str, Case] = {
     "invalid-value": (healthy(settings(dfs__replication="three")), "dfs.replication='three'"),
     "permissions-off": (healthy(settings(dfs__permissions__enabled="false")), "every user"),
     "directory-in-tmp": (
-        running(settings(dfs__namenode__name__dir="file:///tmp/hadoop-hdfs/dfs/name")),
-        "nn1 (node1:8020): its data is in file:///tmp/hadoop-hdfs/dfs/name",
+        namenode_says(
+            HEALTHY,
+            "NameNodeInfo",
+            NameDirStatuses='{"active": {"/tmp/hadoop-hdfs/name": "IMAGE"}}',
+        ),
+        "nn1 (node1:8020): its data is in /tmp/hadoop-",
     ),
     "observer-reads-without-state": (
         healthy(settings(**OBSERVERS)),

@@ -48,6 +48,7 @@ from hdfsd.namespace.query import tree_counts
 from hdfsd.namespace.state import attributes, removal, usage
 from hdfsd.namespace.state.children import name_order
 from hdfsd.namespace.state.former_paths import cost_of, search_below
+from hdfsd.namespace.state.growing_copies import growing_block
 from hdfsd.namespace.state.inode import (
     DIRECTORY,
     FILE,
@@ -591,15 +592,18 @@ def located_status(namespace: Namespace, path: str) -> LocatedFile:
 
 @restated_in("locations::look_up")
 def _located(ns: Namespace, row: int, atime_due: bool, *, in_snapshot: bool = False) -> LocatedFile:
-    """Builds the LocatedFile of a row. With `in_snapshot`, the file counts as closed, because
-    nothing is written in a snapshot."""
+    """Builds the LocatedFile of a row. With `in_snapshot`, the file counts as open only while the
+    snapshot waits for the end of its last block, whose length only the DataNodes know."""
     blocks = ns.blocks.of(row)
     length = ns.blocks.length(row)
     record = None if in_snapshot else ns.open_files.get(row)
     last_open = record is not None and record.last_open and bool(blocks)
     if last_open:
         length -= blocks[-1].num_bytes
-    is_open = record is not None
+    elif in_snapshot and (growing := growing_block(ns, row)) is not None:
+        blocks = (*(one for one in blocks if one.block_id != growing.block_id), growing)
+        length, last_open = sum(one.num_bytes for one in blocks[:-1]), True
+    is_open = record is not None or last_open
     policy = attributes.ec_policy(ns, row, "")
     inode_id = InodeId(ns.ids[row])
     return LocatedFile(

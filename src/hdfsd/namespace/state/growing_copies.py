@@ -3,7 +3,8 @@
 Writers do not tell the NameNode of each sync. If an open file is renamed, deleted or otherwise
 changed, its snapshot copy therefore lacks bytes that were synced before the snapshot, and Hadoop
 leaves it at that. Here the copy gets a hidden xattr with the block's id, which images keep, and
-grows when the block is complete. As long as no byte of the block is known, the copy lacks it.
+grows when the block is complete. Until then, readers of the snapshot ask the DataNodes for the
+block's length. A copy's own list of blocks omits a block whose known length is 0.
 """
 
 from __future__ import annotations
@@ -22,13 +23,29 @@ XATTR_NAME = "hdfsd.snapshot.growing"
 
 def mark(ns: Namespace, row: int, copy: int) -> None:
     """Marks the new copy of an open file whose last block is being written. Call this before the
-    copy becomes a version. Striped files are left out, because they can't be flushed."""
-    record, last = ns.open_files[row], ns.blocks.last(row)
-    is_truncated = record.recovery is not None and record.recovery.truncate_to is not None
-    if last is None or not record.last_open or is_truncated or attributes.ec_policy_id(ns, row):
-        return
-    if has_stored_sharing(ns, row):
+    copy becomes a version."""
+    if (last := _written_block(ns, row)) is not None and has_stored_sharing(ns, row):
         ns.xattrs[copy] = (*ns.xattrs.get(copy, ()), _mark_of(last.block_id))
+
+
+def growing_block(ns: Namespace, state: int) -> Block | None:
+    """Returns the block that is being written and that a file in a snapshot will end with. `state`
+    is the file's copy, or its own row if the snapshot shares that."""
+    row, own = ns.newest_row(ns.ids[state]), ns.blocks.last(state)
+    is_of_deleted_file = own is not None and own.block_id in ns.snapshots.unfinished_blocks
+    if (last := own if is_of_deleted_file else _written_block(ns, row)) is None:
+        return None
+    is_awaited = has_stored_sharing(ns, row) if state == row else _awaits(ns, state, last.block_id)
+    return last if is_awaited else None
+
+
+def _written_block(ns: Namespace, row: int) -> Block | None:
+    """Returns the block that a writer extends. Striped files are left out, because they can't be
+    flushed."""
+    if (record := ns.open_files.get(row)) is None or not record.last_open:
+        return None
+    is_truncated = record.recovery is not None and record.recovery.truncate_to is not None
+    return None if is_truncated or attributes.ec_policy_id(ns, row) else ns.blocks.last(row)
 
 
 def visible_xattrs(ns: Namespace, state: int) -> tuple[XAttr, ...]:

@@ -40,9 +40,16 @@ def has_stored_sharing(ns: Namespace, row: int) -> bool:
 
 
 def captures_open_files(ns: Namespace) -> bool:
-    """Returns whether a new snapshot copies its open files at once. A later copy would show the
-    same, but Hadoop would let a file grow that has no copy in the image."""
+    """Returns whether a new snapshot copies its open files at once. A copy at the next write would
+    show the same, unless Hadoop loads an image from before that write, and lets the file grow."""
     return ns.limits.capture_open_files and WRITES not in _stored(ns)
+
+
+def begins_sharing_writes(ns: Namespace) -> bool:
+    """Returns whether the next snapshot is the first one to share writes. The older ones must then
+    get their own copies of open files, or they would keep these from growing in the new one."""
+    stored = _stored(ns)
+    return WRITES in stored and int(stored[0]) == ns.snapshots.counter
 
 
 def ops_before_snapshot(ns: Namespace) -> list[EditOp]:

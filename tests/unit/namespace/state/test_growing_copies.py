@@ -97,3 +97,22 @@ def test_a_later_append_changes_no_snapshot() -> None:
 def test_the_snapshot_of_an_earlier_release_keeps_its_length() -> None:
     state = replay(being_written(), ops.CreateSnapshotOp("/d", "s", 2), RENAME)
     assert length_in(replay(state, close("/g", RECOVERED)), "s") == BLOCK.num_bytes
+
+
+def test_a_file_that_was_open_before_an_upgrade_grows_in_the_new_snapshots() -> None:
+    state = snapshot(replay(being_written(), ops.CreateSnapshotOp("/d", "old", 2)), "new")
+    replay(state, close("/d/f", RECOVERED))
+    assert [length_in(state, name) for name in ("old", "new")] == [BLOCK.num_bytes, 70]
+
+
+@pytest.mark.parametrize("known", [0, 50])
+@pytest.mark.parametrize("changes", [(), (CHMOD,), (RENAME,), (ops.DeleteOp("/d/f", 3),)])
+def test_readers_ask_the_datanodes_for_a_block_that_still_grows(
+    known: int, changes: tuple[ops.EditOp, ...]
+) -> None:
+    state = replay(being_written(known), ops.CreateSnapshotOp("/d", "old", 2))
+    namespace = from_image(replay(snapshot(state, "new"), *changes)).namespace
+    old, new = (query.located_status(namespace, f"/d/.snapshot/{one}/f") for one in ("old", "new"))
+    assert (old.under_construction, old.length) == (False, known)
+    assert (new.under_construction, new.last_open, new.length) == (True, True, 0)
+    assert [block.block_id for block in new.blocks] == [BLOCK.block_id]
