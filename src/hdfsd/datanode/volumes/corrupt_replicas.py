@@ -35,7 +35,7 @@ class CorruptReplicas:
             if (
                 replica is not None
                 and replica.storage_id == volume.storage_id
-                and replica.state is ReplicaState.FINALIZED
+                and replica.base_state is ReplicaState.FINALIZED
                 and not replica.corrupt
             ):
                 self._replicas.mark_corrupt(replica, reason)

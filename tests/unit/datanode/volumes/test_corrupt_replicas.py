@@ -74,6 +74,12 @@ def test_a_read_reports_a_damaged_header(lab: Any, node: Any, place: tuple[int, 
     assert len(node.listener.corrupted) == 1
 
 
+def test_a_bad_sector_is_reported_although_a_recovery_never_ended(lab: Any, node: Any) -> None:
+    recover(node, lab.block(), 1002)
+    node.store.corrupt_replicas.mark_unreadable(node.store.volumes[0], ID, "Input/output error")
+    assert len(node.listener.corrupted) == 1
+
+
 def test_an_append_reports_a_damaged_header(lab: Any, node: Any) -> None:
     flip(files_of(node)[1], 2, 1)
     with pytest.raises(CorruptData, match="NULL"):
