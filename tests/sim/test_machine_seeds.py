@@ -8,9 +8,10 @@ from typing import Any
 
 import pytest
 
+from hdfsd.config.settings.locks import CONFIRMED_MS
 from hdfsd.failover.controller import FailoverController
 from hdfsd.failover.takeover import loss_rule, rule, watch
-from hdfsd.namenode.edits.committer import CONFIRMED_MS, Committer
+from hdfsd.namenode.edits.committer import Committer
 from hdfsd.namenode.edits.lagging_edits import LaggingEdits, Step
 from hdfsd.quorum.voters import Voters
 from hdfsd.sim.machine_seeds import run_seed

@@ -369,6 +369,10 @@ class WrongHost(ConnectFailed):
     """The last good address of a host belongs to another daemon. The call has had no effect."""
 
 
+class OtherCluster(WrongHost):
+    """The daemon at an address belongs to another cluster. The call has had no effect."""
+
+
 class WrongPort(ConnectFailed):
     """A web server has answered, so the call has reached no RPC server."""
 

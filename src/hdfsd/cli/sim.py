@@ -11,6 +11,7 @@ same with changes of the set of JournalNodes, and `cluster-members` is `cluster`
 `pipelines` has open files under short faults, with minimal settings or those of `hdfsd init`.
 `repeats` repeats every kind of change after a failover, when another client has undone it.
 `roles` is an almost idle cluster with deposed NameNodes and late calls.
+`strangers` puts daemons of another cluster and of a former journal at the cluster's addresses.
 `ways-back` has an operator who rolls back, restores, bootstraps and brings back old files.
 `--pairs` runs one scenario of the journal world with a fault at every call, and at every pair of
 calls.
@@ -50,6 +51,7 @@ from hdfsd.sim import (
     old_copy_seeds,
     pipeline_seeds,
     role_seeds,
+    stranger_seeds,
     way_back_seeds,
 )
 from hdfsd.sim.blocks import seeds as block_seeds
@@ -76,6 +78,7 @@ WORLDS: dict[str, Callable[..., SeedResult]] = {
     "pipelines": pipeline_seeds.run_seed,
     "repeats": repeat_seeds.run_seed,
     "roles": role_seeds.run_seed,
+    "strangers": stranger_seeds.run_seed,
     "ways-back": way_back_seeds.run_seed,
 }
 PAIRS = ("all", "kinds")

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Collection
 from dataclasses import dataclass
 from enum import Enum
 from typing import Any, Protocol, runtime_checkable
 
-from hdfsd.base.errors import ConnectFailed, IOFault, ServiceFailed, WrongHost
-from hdfsd.base.ids import Address
+from hdfsd.base.errors import ConnectFailed, IOFault, ServiceFailed
+from hdfsd.base.ids import Address, StorageInfo
 from hdfsd.failover.policy import ServiceState
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.intended_host import is_from_other_host, meant_for
-from hdfsd.storage.journal_members import MISSES_JOURNALS, details_in
+from hdfsd.rpc.intended_host import meant_for, wrong_address
+from hdfsd.storage.journal_members import MISSES_JOURNALS, NAMESPACE, details_in, namespace_of
 from hdfsd.wire.integers import uint32
 from hdfsd.wire.messages import Message, generic_refresh, ha_service, zkfc
 from hdfsd.wire.services import GENERIC_REFRESH_PROTOCOL, HA_SERVICE_PROTOCOL, ZKFC_PROTOCOL
@@ -149,19 +150,28 @@ class Clients(Protocol):
 class RpcClients:
     """A factory of clients that use RPC."""
 
-    def __init__(self, network: Network, dice: Dice, user: str) -> None:
+    def __init__(
+        self, network: Network, dice: Dice, user: str, local: Collection[Address | None] = ()
+    ) -> None:
+        """`local` has the addresses of a controller's NameNode. Its status shows the cluster, which
+        the requests to all other daemons then name (Q11)."""
+        self.local = local
+        self.storage: StorageInfo | None = None
         self._network = network
         self._dice = dice
         self._user = user
 
+    def namespace(self) -> str:
+        return namespace_of(self.storage) if self.storage else ""
+
     def ha_service(self, address: Address) -> HaClient:
-        return RpcHaClient(self._client(address, HA_SERVICE_PROTOCOL))
+        return RpcHaClient(self._client(address, HA_SERVICE_PROTOCOL), self)
 
     def zkfc(self, address: Address) -> ZkfcClient:
-        return RpcZkfcClient(self._client(address, ZKFC_PROTOCOL))
+        return RpcZkfcClient(self._client(address, ZKFC_PROTOCOL), self)
 
     def extensions(self, address: Address) -> ExtensionClient:
-        return RpcExtensionClient(self._client(address, GENERIC_REFRESH_PROTOCOL))
+        return RpcExtensionClient(self._client(address, GENERIC_REFRESH_PROTOCOL), self)
 
     def _client(self, address: Address, protocol: str) -> RpcClient:
         return RpcClient(self._network, address, protocol, user=self._user, dice=self._dice)
@@ -177,8 +187,9 @@ _TRANSITIONS: dict[ServiceState, tuple[str, type[Message]]] = {
 class _RpcCaller:
     """The part that all clients share."""
 
-    def __init__(self, client: RpcClient) -> None:
-        self._client = client
+    def __init__(self, client: RpcClient, factory: RpcClients) -> None:
+        self._client, self._factory = client, factory
+        self._is_local = client.address in factory.local
 
     async def look_up(self) -> bool:
         return await self._client.look_up()
@@ -189,15 +200,15 @@ class _RpcCaller:
 
     async def _call(self, method: str, request: Message, deadline_ms: int) -> Any:
         client = self._client
-        if not await client.look_up():
-            meant_for(request, client.address.host)
+        host = "" if await client.look_up() else client.address.host
+        meant_for(request, host, "" if self._is_local else self._factory.namespace())
         try:
             return await client.call(method, request, deadline_ms=deadline_ms)
         except IOFault as error:
-            if not is_from_other_host(error):
+            if (wrong := wrong_address(error)) is None:
                 raise
             await client.disconnect(error.message)
-            raise WrongHost(f"{client.address}: {error.message}") from error
+            raise type(wrong)(f"{client.address}: {wrong}") from error
 
     async def close(self) -> None:
         await self._client.close()
@@ -207,11 +218,14 @@ class RpcHaClient(_RpcCaller):
     async def status(self, *, deadline_ms: int) -> ServiceStatus:
         request = ha_service.GetServiceStatusRequestProto()
         answer = await self._call("getServiceStatus", request, deadline_ms)
+        details = details_in(answer)
+        if self._is_local and (text := details.get(NAMESPACE)):
+            self._factory.storage = StorageInfo.parse_colon_form(text)
         return ServiceStatus(
             ServiceState(answer.state),
             answer.readyToBecomeActive,
             answer.notReadyReason,
-            bool(details_in(answer).get(MISSES_JOURNALS)),
+            bool(details.get(MISSES_JOURNALS)),
         )
 
     async def monitor_health(self, *, deadline_ms: int) -> None:

@@ -19,7 +19,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from hdfsd.base.errors import HdfsdError, NotBuilt, RemoteFault, WrongHost
+from hdfsd.base.errors import HdfsdError, NotBuilt, OtherCluster, RemoteFault, WrongHost
 from hdfsd.base.ids import Address
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.protection.hidden_values import without_arguments
@@ -198,6 +198,12 @@ class Fencer:
             await service.transition(
                 ServiceState.STANDBY, self._source, deadline_ms=self._plan.graceful_fence_timeout_ms
             )
+        except OtherCluster as error:
+            # Ours is not there, and a fencing method would hit the stranger. Only with a shared
+            # directory could ours still write from elsewhere.
+            log.warning("%s", error)
+            if self._plan.shares_directory:
+                raise FencingFailed(f"Unable to fence {describe(namenode)}: {error}") from error
         except HdfsdError as error:
             return str(error)
         finally:

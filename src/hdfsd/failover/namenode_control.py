@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable, Container
 from hdfsd.base.errors import CorruptData, HdfsdError, ServiceFailed, StorageError
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.config.settings.failover import FailoverSettings
+from hdfsd.config.settings.locks import CONFIRMED_MS
 from hdfsd.failover.calls import RequestSource
 from hdfsd.failover.causes import FormerController, cause_of
 from hdfsd.failover.delayed_candidate import status_of
@@ -210,7 +211,9 @@ class NameNodeControl:
     async def promote(self) -> None:
         log.info("trying to make %s active", self._name)
         started_ms = self._clock.now_ms()
-        limit_ms = self._settings.new_active_timeout_ms
+        # The NameNode may have to wait until its predecessor's confirmation has expired. If it were
+        # given up meanwhile, it would be the predecessor of the next attempt, and so on for ever.
+        limit_ms = self._settings.new_active_timeout_ms + CONFIRMED_MS
         try:
             done = await self._transition(ServiceState.ACTIVE, limit_ms, TO_BE_ACTIVE)
         except HdfsdError as error:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import NamespaceInfo, StorageInfo
@@ -74,7 +75,8 @@ async def serve(
     - `conf` has the `ipc.*` keys of the RPC server.
     - `outside_services` returns the state of DNS and the KDC as JSON, for `hdfsd doctor`.
     """
-    clients = RpcClients(ports.network, ports.dice, user)
+    local = settings.namenode.for_servers, settings.namenode.lifeline_rpc
+    clients = RpcClients(ports.network, ports.dice, user, local)
     controller = FailoverController(
         settings,
         coordination,
@@ -87,15 +89,15 @@ async def serve(
         addresses_of=addresses_of,
         transitions=transitions,
         heartbeats=heartbeats,
-        holder_watch=_holder_watch(settings, ports, coordination, user),
+        holder_watch=_holder_watch(settings, ports, coordination, user, clients),
     )
     allowed = parse_administrators(administrators) | {user}
     hosts = settings.namenode.hosts
     rpc = RpcServer(
         {
-            ZKFC_PROTOCOL: ZkfcProtocolService(controller, allowed, hosts),
+            ZKFC_PROTOCOL: ZkfcProtocolService(controller, allowed, hosts, clients.namespace),
             GENERIC_REFRESH_PROTOCOL: ExplanationService(
-                controller, allowed, outside_services, hosts
+                controller, allowed, outside_services, hosts, clients.namespace
             ),
         },
         clock=ports.clock,
@@ -121,15 +123,19 @@ async def serve(
 
 
 def _holder_watch(
-    settings: FailoverSettings, ports: ProcessPorts, coordination: Coordination, user: str
+    settings: FailoverSettings,
+    ports: ProcessPorts,
+    coordination: Coordination,
+    user: str,
+    clients: RpcClients,
 ) -> HolderWatch | None:
     witnesses = settings.witnesses
     if witnesses is None or not isinstance(coordination, SeizableLock):
         return None
-    journals = JournalChannels(
+    open_journals = partial(
+        JournalChannels,
         witnesses.nodes,
         witnesses.journal_id,
-        NamespaceInfo(StorageInfo(0, 0, 0, ""), ""),
         network=ports.network,
         clock=ports.clock,
         dice=ports.dice,
@@ -139,13 +145,14 @@ def _holder_watch(
         names=witnesses,
     )
     return HolderWatch(
-        journals,
+        open_journals,
+        lambda: NamespaceInfo(clients.storage or StorageInfo(0, 0, 0, ""), ""),
         coordination,
         ports.network,
         ports.clock,
         limit_ms=settings.takeover_silence_ms,
         yield_ms=settings.election_yield_ms,
-        namenodes=NameNodeQuestions(RpcClients(ports.network, ports.dice, user), settings.namenode),
+        namenodes=NameNodeQuestions(clients, settings.namenode),
     )
 
 

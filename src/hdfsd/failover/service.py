@@ -26,11 +26,15 @@ class ZkfcProtocolService:
     process may call them."""
 
     def __init__(
-        self, controller: FailoverController, allowed: frozenset[str], hosts: Collection[str] = ()
+        self,
+        controller: FailoverController,
+        allowed: frozenset[str],
+        hosts: Collection[str] = (),
+        namespace: Callable[[], str] = str,
     ) -> None:
         """Creates the service for the user names in `allowed`; `*` allows everyone. `hosts` are the
-        configured names of this machine."""
-        self._hosts = hosts
+        configured names of this machine, and `namespace` returns that of its NameNode, or ""."""
+        self._hosts, self._namespace = hosts, namespace
         self._controller = controller
         self._allowed = allowed
 
@@ -38,7 +42,7 @@ class ZkfcProtocolService:
         self, request: zkfc.CedeActiveRequestProto, call: Call
     ) -> zkfc.CedeActiveResponseProto:
         check_access(call, self._allowed)
-        require_intended(request, self._hosts)
+        require_intended(request, self._hosts, self._namespace())
         await self._controller.cede_active(int32(request.millisToCede), call.caller.user)
         return zkfc.CedeActiveResponseProto()
 
@@ -46,7 +50,7 @@ class ZkfcProtocolService:
         self, request: zkfc.GracefulFailoverRequestProto, call: Call
     ) -> zkfc.GracefulFailoverResponseProto:
         check_access(call, self._allowed)
-        require_intended(request, self._hosts)
+        require_intended(request, self._hosts, self._namespace())
         await self._controller.graceful_failover(call.caller.user)
         return zkfc.GracefulFailoverResponseProto()
 
@@ -64,8 +68,9 @@ class ExplanationService:
         allowed: frozenset[str],
         outside_services: Callable[[], object] = dict,
         hosts: Collection[str] = (),
+        namespace: Callable[[], str] = str,
     ) -> None:
-        self._hosts = hosts
+        self._hosts, self._namespace = hosts, namespace
         self._outside_services = outside_services
         self._controller = controller
         self._allowed = allowed
@@ -75,7 +80,7 @@ class ExplanationService:
         self, request: generic_refresh.GenericRefreshRequestProto, call: Call
     ) -> generic_refresh.GenericRefreshResponseCollectionProto:
         check_access(call, self._allowed)
-        require_intended(request, self._hosts)
+        require_intended(request, self._hosts, self._namespace())
         if request.identifier == HAND_OVER:
             return await answer_extension_call(request, HAND_OVER, self._hand_over)
         return await answer_extension_call(request, EXPLAIN, self._explain)

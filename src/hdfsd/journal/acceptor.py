@@ -652,7 +652,9 @@ class Acceptor:
                 del self.state.segments[first]
 
     def _check_written_end(self, first: TxId, last: TxId, effects: list[Effect]) -> None:
-        effects.append(CloseSegment(first, trim=True))
+        # On a full disk, only the segment's padding makes room for the lineage of this request.
+        has_lineage = bool(effects) and isinstance(effects[-1], PersistLineage)
+        effects.insert(len(effects) - has_lineage, CloseSegment(first, trim=True))
         self.open_first = None
         if self.next_txid != last + 1:
             raise self.out_of_sync(

@@ -19,6 +19,7 @@ from bisect import bisect_left
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import accumulate, pairwise
+from statistics import mode
 
 from hdfsd.base.ids import INVALID_TXID, Address, Epoch, StorageInfo, TxId
 from hdfsd.journal.maintenance import AdoptStorage
@@ -176,19 +177,17 @@ def adoption(
             f"{address}: {who}" for address, who in peers.items() if address not in known
         )
         return Adoption(None, f"{needed} formatted peers must answer, {len(known)} did ({errors})")
+    clusters = {address: _cluster_of(who.storage) for address, who in known.items()}
+    usual = mode(clusters.values())
+    strangers = {a: known.pop(a).storage for a, cluster in clusters.items() if cluster != usual}
     first = next(iter(known.values())).storage
-    for address, who in known.items():
-        theirs = who.storage
-        if (theirs.namespace_id, theirs.cluster_id, theirs.ctime_ms) != (
-            first.namespace_id,
-            first.cluster_id,
-            first.ctime_ms,
-        ):
-            return Adoption(
-                None,
-                f"the peers belong to different namespaces: {first.colon_form()}, but"
-                f" {theirs.colon_form()} on {address}",
-            )
+    if len(known) < needed:
+        address, theirs = strangers.popitem()
+        return Adoption(
+            None,
+            f"the peers belong to different namespaces: {first.colon_form()}, but"
+            f" {theirs.colon_form()} on {address}",
+        )
     promised = max(who.promised for who in known.values())
     until = max(who.highest_txid for who in known.values())
     record, place = newest(*(who.membership for who in known.values())), None
@@ -203,6 +202,10 @@ def adoption(
         place, promised = Place(record, str(own[0])), max(promised, Epoch(record.epoch))
     adopt = AdoptStorage(first, promised, until if until > 0 else None, place)
     return Adoption(adopt, f"{_names(list(known))} agree on {first.colon_form()}")
+
+
+def _cluster_of(storage: StorageInfo) -> tuple[int, str, int]:
+    return storage.namespace_id, storage.cluster_id, storage.ctime_ms
 
 
 def still_missing(

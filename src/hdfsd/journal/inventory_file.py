@@ -21,6 +21,8 @@ class InventoryFile:
     def __init__(self, disk: Disk, current: str) -> None:
         self.content = Inventory()
         """The claims that are true now. A caller may add claims here, and `save` writes them."""
+        self.was_outdated = False
+        """Whether Hadoop's JournalNode had served a later writer when the file was loaded."""
         self._saved = self.content
         self._disk = disk
         self._current = current
@@ -38,7 +40,7 @@ class InventoryFile:
             log.warning("a damaged file is written again: %s", error)
             await self._disk.remove(self._path)
         if found.is_outdated(self._read(layout.LAST_PROMISED_EPOCH)):
-            found = Inventory()
+            found, self.was_outdated = Inventory(), found != Inventory()
         self.content = self._saved = found
 
     async def restore_small_files(self) -> None:

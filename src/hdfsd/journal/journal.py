@@ -17,7 +17,7 @@ from functools import partial
 from typing import Any, Protocol
 
 from hdfsd.base.errors import EditsCacheMiss, HdfsdError, IOFault, RemoteFault
-from hdfsd.base.ids import INVALID_TXID, Address, TxId
+from hdfsd.base.ids import INVALID_TXID, TxId
 from hdfsd.journal import catchup
 from hdfsd.journal.acceptor import Acceptor, BatchHead
 from hdfsd.journal.cache import EditsCache
@@ -118,8 +118,6 @@ class HostedJournal:
         store.is_superseded = self._has_later_writer
         self.is_own_url: Callable[[str], bool] = lambda url: False
         """Whether the URL that a writer gives for fetching belongs to this JournalNode."""
-        self.configured: frozenset[Address] = frozenset()
-        """The JournalNodes that the site file names for this journal."""
         self.identity = ""
         """The identity of the JournalNode, which its answers carry (N3)."""
         self.on_gap: Callable[[], None] = lambda: None
@@ -178,7 +176,7 @@ class HostedJournal:
             log.info("journal %s can be opened again", self.journal_id)
             self.failure = ""
         self._acceptor = Acceptor(self.journal_id, self.store.root, state)
-        self._acceptor.configured = self.configured
+        self._acceptor.configured = self.store.configured
         self._gapless_txid = INVALID_TXID
         self.count_missing()
         if state.storage is not None:

@@ -127,7 +127,8 @@ class JournalNode:
         journal.identity = self.identity
         journal.is_own_url = self._is_own_url
         journal.on_gap = partial(self._wake_syncer, journal_id)
-        journal.configured = frozenset(self.configured.get(journal_id, ()))
+        store.configured = frozenset(self.configured.get(journal_id, ()))
+        store.declared_size = self.declared_sizes.get(journal_id, 0)
         if self._disk.is_dir(root):
             self._journals[journal_id] = journal
         return journal

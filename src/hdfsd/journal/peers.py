@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from functools import partial
 from html import unescape
 from typing import Any
 from urllib.parse import quote, urlsplit
@@ -17,6 +18,8 @@ from hdfsd.ports.http import HttpClient
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.quorum.eras import era_in
+from hdfsd.quorum.listing import list_segments
+from hdfsd.quorum.strangers import StrangerCheck
 from hdfsd.rpc.client import RpcClient
 from hdfsd.storage.journal_members import (
     CONFIRMED_TXID,
@@ -54,8 +57,10 @@ class Peer:
         dice: Dice,
         user: str,
         timeout_ms: int,
+        storage: Callable[[], StorageInfo | None] = lambda: None,
         sizes: Sizes = ORDINARY,
     ) -> None:
+        """`storage` returns the cluster to which the peer must belong, if that is known (Q11)."""
         self.address = address
         self.identity = ""
         """The identity of the JournalNode that has sent the last manifest (N3)."""
@@ -71,6 +76,12 @@ class Peer:
             RpcClient(network, address, protocol, user=user, dice=dice)
             for protocol in (INTER_QJOURNAL_PROTOCOL, QJOURNAL_PROTOCOL)
         )
+        # The protocol between JournalNodes lacks the calls of the check.
+        self._inter.vet = lambda _: self._vet()
+        self._check = StrangerCheck(address, journal_id, storage)
+
+    async def _vet(self) -> None:
+        await self._check(partial(self._quorum.call, deadline_ms=self._timeout_ms))
 
     async def read_segments(
         self, since_txid: int = 0, known: Mapping[TxId, Segment] | None = None
@@ -81,8 +92,9 @@ class Peer:
         request = qjournal.GetEditLogManifestRequestProto(
             jid=self._jid(), sinceTxId=since_txid, inProgressOk=True
         )
-        reply = await self._inter.call(
-            "getEditLogManifestFromJournal", request, deadline_ms=self._timeout_ms
+        method = "getEditLogManifestFromJournal"
+        reply = await list_segments(
+            partial(self._inter.call, method, deadline_ms=self._timeout_ms), request
         )
         self.identity = identity_in(reply) or self._inter.peer
         self.era, self.lineage = era_in(reply), lineage_in(reply)
@@ -124,6 +136,7 @@ class Peer:
         """Returns how long the peer has not heard a writer. Returns None if it does not answer, is
         not formatted, or is Hadoop's, which does not say."""
         try:
+            await self._vet()
             reply = await self._ask("isFormatted", qjournal.IsFormattedRequestProto)
         except HdfsdError:
             return None

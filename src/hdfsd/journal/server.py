@@ -6,9 +6,9 @@ import asyncio
 import logging
 from collections.abc import Callable
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 
-from hdfsd.base.ids import Address
+from hdfsd.base.ids import Address, StorageInfo
 from hdfsd.config.nameservices import ArrivesAt
 from hdfsd.config.settings.journalnode import JournalNodeSettings
 from hdfsd.journal.node import EDIT_CACHE_BYTES, JournalNode
@@ -113,7 +113,10 @@ class JournalNodeServer:
         found = []
         for journal in settings.journals:
             if journal.is_resolved:
-                search = SeatSearch(journal, self._ports.network, self._ports.dice, self._user)
+                own = partial(self._storage_of, journal.journal_id)
+                search = SeatSearch(
+                    journal, self._ports.network, self._ports.dice, self._user, storage=own
+                )
                 found.append(
                     JournalSyncer(
                         self.node,
@@ -156,8 +159,13 @@ class JournalNodeServer:
             dice=ports.dice,
             user=self._user,
             timeout_ms=PEER_TIMEOUT_MS,
+            storage=partial(self._storage_of, journal_id),
             sizes=self._settings.sizes,
         )
+
+    def _storage_of(self, journal_id: str) -> StorageInfo | None:
+        journal = self.node.journal(journal_id)
+        return journal.acceptor.state.storage if journal.is_open else None
 
     def _is_own_address(self, node: Address) -> bool:
         is_on_port = node.port == self._settings.rpc.port and not is_vacant(node)

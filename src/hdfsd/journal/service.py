@@ -16,16 +16,18 @@ from hdfsd.journal.journal import HostedJournal
 from hdfsd.journal.membership import Survey
 from hdfsd.journal.node import JournalNode
 from hdfsd.journal.state import Segment
-from hdfsd.quorum.eras import ERA, era_at
+from hdfsd.quorum.eras import ERA, MOVED_ERA, reported_era
 from hdfsd.rpc.server import DEFERRED, Call, Deferred
 from hdfsd.storage.journal_members import (
     CONFIRMED_TXID,
     LAST_TXID,
+    NAMESPACE,
     RESTARTED,
     WRITER_SILENCE,
     JournalSize,
     attach,
     details_in,
+    namespace_of,
     with_identity,
     with_lineage,
     with_size,
@@ -155,7 +157,8 @@ class JournalService:
             }
             declared = self._node.declared_sizes.get(journal.journal_id, 0)
             with_size(reply, JournalSize(state.size, declared))
-            return attach(reply, None, details if formatted else None)
+            is_witness = formatted and reported_era(state.promised) != MOVED_ERA
+            return attach(reply, None, details if is_witness else None)
 
         return self._ask(request.jid, answer)
 
@@ -180,7 +183,8 @@ class JournalService:
     ) -> Message | Awaitable[Message]:
         def answer(journal: HostedJournal) -> qjournal.GetJournalCTimeResponseProto:
             storage = journal.acceptor.check_formatted()
-            return qjournal.GetJournalCTimeResponseProto(resultCTime=storage.ctime_ms)
+            reply = qjournal.GetJournalCTimeResponseProto(resultCTime=storage.ctime_ms)
+            return attach(reply, None, {NAMESPACE: namespace_of(storage)})
 
         return self._ask(request.jid, answer)
 
@@ -290,7 +294,7 @@ def _with_record(journal: HostedJournal, reply: M) -> M:
 def _with_past(journal: HostedJournal, reply: M, details: dict[str, object]) -> M:
     """Adds the era and the lineage, by which the caller compares the journals (Q8, Q9)."""
     state = journal.acceptor.state
-    if (era := era_at(state.promised)) is not None:
+    if (era := reported_era(state.promised)) is not None:
         details = {**details, ERA: era}
     return with_lineage(attach(_with_record(journal, reply), None, details), state.lineage)
 

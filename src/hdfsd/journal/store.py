@@ -13,7 +13,7 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 
 from hdfsd.base.errors import CorruptData
-from hdfsd.base.ids import INVALID_TXID, Epoch, StorageInfo, TxId
+from hdfsd.base.ids import INVALID_TXID, Address, Epoch, StorageInfo, TxId
 from hdfsd.config.nameservices import JOURNAL_SIZE_MAX
 from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog import files
@@ -93,6 +93,9 @@ class JournalStore:
         """Whether a writer with a later epoch than this one is waiting for the journal."""
         self.check_disk: Callable[[], None] = lambda: None
         """A function that raises StorageError if the directory must not be formatted."""
+        self.configured: frozenset[Address] = frozenset()
+        self.declared_size = 0
+        """The JournalNodes that the site file names for this journal, and their number."""
         self._disk = disk
         self.clock = clock
         self._mode = directory_mode
@@ -164,6 +167,8 @@ class JournalStore:
         if layout.MEMBERS in names:
             where = f"{self.current}/{layout.MEMBERS}"
             state.place = layout.parse_place(self._read_small(layout.MEMBERS), where)
+        if self._inventory.was_outdated:
+            await self._forget_former_set(state)
         if await self._roll_forward(names, state):
             names = self._disk.list(self.current)
         await self._load_segments(names, state)
@@ -172,6 +177,18 @@ class JournalStore:
         if lineage.epoch > state.writer_epoch or lineage.begun_epoch == state.writer_epoch:
             state.lineage = lineage.up_to(state.highest_txid, ends_segment=state.ends_finalized)
         return state
+
+    async def _forget_former_set(self, state: JournalState) -> None:
+        """Drops the stored members and size if the site file has others by now. Under Hadoop, an
+        operator changes the set by editing that file and by copying directories."""
+        record = state.membership
+        if record and not record.target and self.configured not in (set(), set(record.members)):
+            log.warning("%s forgets its former JournalNodes %s", self.root, record.describe())
+            await self._disk.remove(f"{self.current}/{layout.MEMBERS}")
+            state.place = None
+        if state.size and self.declared_size not in (0, state.size):
+            await self._disk.remove(f"{self.current}/{layout.SIZE}")
+            state.size = 0
 
     async def _heal_small_files(self) -> None:
         """Repairs the files in which a wrong digit would let a recovery choose the wrong copy."""

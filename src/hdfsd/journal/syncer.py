@@ -14,7 +14,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-from hdfsd.base.errors import HdfsdError, IOFault, LinkError
+from hdfsd.base.errors import HdfsdError, IOFault, LinkError, OtherCluster
 from hdfsd.base.ids import INVALID_TXID, Address, StorageInfo, TxId
 from hdfsd.editlog.files import TXID_MAX
 from hdfsd.journal import catchup
@@ -171,11 +171,11 @@ class JournalSyncer:
         if not self._options.may_format or journal.acceptor.state.has_edits:
             return True  # A NameNode has to format this journal.
         found = await self._ask_all(journal, peers, lambda peer: peer.identify())
-        self._absent = [address for address, error in found if isinstance(error, LinkError)]
+        self._absent = _absent_among(found)
         decision = catchup.adoption(
             {a: who if not isinstance(who, HdfsdError) else reason_of(who) for a, who in found},
             len(peers) + 1,
-            journal.configured,
+            journal.store.configured,
         )
         if decision.adopt is None:
             self._log_change(
@@ -207,7 +207,7 @@ class JournalSyncer:
         )
         if not journal.is_open or journal.acceptor.state is not before:
             return False  # The views leave out segments that the journal may no longer have.
-        self._absent = [address for address, error in found if isinstance(error, LinkError)]
+        self._absent = _absent_among(found)
         views = {a: view for a, view in found if isinstance(view, PeerView)}
         for address, error in found:
             if isinstance(error, HdfsdError):
@@ -347,7 +347,6 @@ class JournalSyncer:
         so is an answer of this JournalNode (N3), or one from another history (Q8, Q9)."""
         answered = {self._node.identity: "this one"}
         state = journal.acceptor.state
-        own_era = eras.era_at(state.promised)
 
         async def one(peer: Peer) -> T | HdfsdError:
             try:
@@ -357,7 +356,7 @@ class JournalSyncer:
             if peer.identity and peer.identity in answered:
                 return IOFault(f"it is the same JournalNode as {answered[peer.identity]}")
             answered[peer.identity] = str(peer.address)
-            if own_era is not None and peer.era not in (None, own_era):
+            if not eras.may_follow(state.promised, peer.era):
                 return IOFault("it or this one has missed a way back in time: run `hdfsd doctor`")
             if why := contradiction(state.lineage, peer.lineage):
                 return IOFault(f"it has another history, as {why}: run `hdfsd doctor`")
@@ -370,3 +369,8 @@ class JournalSyncer:
         for address in outvoted({a: (peer.era, peer.lineage) for a, peer in voting.items()}):
             found[address] = IOFault(eras.OTHER_ERA)
         return list(found.items())
+
+
+def _absent_among(found: Sequence[tuple[Address, object]]) -> list[Address]:
+    unreached = ((address, error) for address, error in found if isinstance(error, LinkError))
+    return [address for address, error in unreached if not isinstance(error, OtherCluster)]

@@ -37,6 +37,7 @@ from hdfsd.namenode.edits.shared_journal import check_shared_edits, open_journal
 from hdfsd.namenode.ha.crash_recovery import CrashRecovery
 from hdfsd.namenode.ha.current_reads import CurrentReads
 from hdfsd.namenode.ha.lifecycle import Lifecycle
+from hdfsd.namenode.ha.predecessor import refuse_other_cluster
 from hdfsd.namenode.ha.token_logins import verify_token
 from hdfsd.namenode.rpc_servers import find_callers, handler_context, start_servers
 from hdfsd.namenode.services.client import ClientService
@@ -250,6 +251,8 @@ class NameNodeServer:
         self._ha_peers = [
             self._client(peer.for_servers, HA_SERVICE_PROTOCOL) for peer in settings.peers
         ]
+        for peer in self._ha_peers:
+            peer.vet = partial(refuse_other_cluster, info.storage)
         self._policy.terms = Terms(lambda: state.is_active)
         self._subordinates = subordinates = Subordinates(
             in_current_layout(info),

@@ -29,7 +29,8 @@ from hdfsd.base.ids import INVALID_TXID, Address, Epoch, NodeId, StorageInfo, Tx
 from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
-from hdfsd.quorum.strangers import refuse_stranger
+from hdfsd.quorum.listing import list_segments
+from hdfsd.quorum.strangers import StrangerCheck
 from hdfsd.rpc.client import ClientLimits, RpcClient
 from hdfsd.storage.journal_members import (
     RESTARTED,
@@ -123,9 +124,9 @@ class JournalChannel:
         queue_bytes_max: int,
         write_ms: int,
         sizes: Sizes = ORDINARY,
-        namespace: str = "",
+        storage: Callable[[], StorageInfo | None] = lambda: None,
     ) -> None:
-        """`namespace` is the `namespace_of` the journal, if the caller knows it."""
+        """`storage` returns the cluster to which the JournalNode must belong, if that is known."""
         self._sizes = sizes
         self.journal = NodeId(str(address))
         self.address = address
@@ -164,12 +165,10 @@ class JournalChannel:
         """The function that sets `twin` after an answer."""
         self.size: JournalSize | None = None
         """The number of seats, if the JournalNodes share a name (N1)."""
-        new_client = partial(
-            RpcClient, network, address, QJOURNAL_PROTOCOL, user=user, dice=dice, limits=LIMITS
+        self._client = RpcClient(
+            network, address, QJOURNAL_PROTOCOL, user=user, dice=dice, limits=LIMITS
         )
-        self._client = new_client()
-        if namespace:
-            self._client.vet = partial(refuse_stranger, new_client, journal_id, namespace)
+        self._client.vet = StrangerCheck(address, journal_id, storage)
         self._network = network
         self._queue_bytes_max = queue_bytes_max
         self._write_ms = write_ms
@@ -217,9 +216,12 @@ class JournalChannel:
 
     # Reads do not wait in the queue of the other requests.
 
-    async def read(self, method: str, request: Message, deadline_ms: int) -> Any:
+    async def read(self, method: str, request: Any, deadline_ms: int) -> Any:
         """Sends a request that needs no epoch. Raises RemoteFault and LinkError."""
-        answer = await self._client.call(method, request, deadline_ms=deadline_ms)
+        ask = partial(self._client.call, method, deadline_ms=deadline_ms)
+        answer: Any = await (
+            list_segments(ask, request) if method == "getEditLogManifest" else ask(request)
+        )
         if (record := record_in(answer)) is not None:
             self.on_record(record)
         self._identify(answer)

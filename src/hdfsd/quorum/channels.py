@@ -22,7 +22,7 @@ from hdfsd.base.errors import (
     QuorumLost,
     RemoteFault,
 )
-from hdfsd.base.ids import Address, Epoch, NamespaceInfo, NodeId
+from hdfsd.base.ids import Address, Epoch, NamespaceInfo, NodeId, StorageInfo
 from hdfsd.config.nameservices import USUAL_JOURNAL_SIZE, JournalAddress
 from hdfsd.config.settings.namenode import QuorumSettings
 from hdfsd.ports.clock import Clock
@@ -39,7 +39,6 @@ from hdfsd.storage.journal_members import (
     Membership,
     identity_in,
     lineage_in,
-    namespace_of,
     newest,
     with_size,
 )
@@ -145,8 +144,8 @@ class JournalChannels:
         known: KnownMembers | None = None,
         names: JournalAddress | None = None,
     ) -> None:
-        """Creates the channels, or raises ConfigError for a bad id. A recovery checks `namespace`
-        on the journals. If `names` is resolved, `addresses` are shared names."""
+        """Creates the channels, or raises ConfigError for a bad id. Only JournalNodes of this
+        `namespace` are used (Q11). If `names` is resolved, `addresses` are shared names."""
         if not journal_id or "/" in journal_id or journal_id.startswith("."):
             raise ConfigError(f"bad journal id {journal_id!r}: write qjournal://HOSTS/<name>")
         if len(set(addresses)) != len(addresses) or not addresses:
@@ -154,7 +153,9 @@ class JournalChannels:
         self._search = None
         if names is not None and names.is_resolved:
             answer_ms = min(seat_search.ANSWER_MS, settings.journal_state_ms)
-            self._search = seat_search.SeatSearch(names, network, dice, user, answer_ms)
+            self._search = seat_search.SeatSearch(
+                names, network, dice, user, answer_ms, self._own_storage
+            )
         elif len(addresses) % 2 == 0:
             log.warning(
                 "%d JournalNodes tolerate no more failures than %d: use an odd number",
@@ -162,6 +163,8 @@ class JournalChannels:
                 len(addresses) - 1,
             )
         self.namespace = namespace
+        self.is_formatting = False
+        """Whether a command asks in order to format, so that strangers are admitted too."""
         self.settings = settings
         self.clock = clock
         self.dice = dice
@@ -191,7 +194,7 @@ class JournalChannels:
             queue_bytes_max=settings.queue_bytes_max,
             write_ms=settings.write_ms,
             sizes=settings.sizes,
-            namespace=namespace_of(namespace.storage) if namespace.storage.namespace_id else "",
+            storage=self._own_storage,
         )
         self._seating: seats.Seating | None = None
         self._searching: asyncio.Task[str] | None = None
@@ -211,6 +214,9 @@ class JournalChannels:
             await channel.close()
 
     # The set of JournalNodes
+
+    def _own_storage(self) -> StorageInfo | None:
+        return None if self.is_formatting else self.namespace.storage
 
     def channel_to(self, address: Address) -> JournalChannel:
         if address not in self._opened:
@@ -454,16 +460,19 @@ class JournalChannels:
         what: str = "",
         gives_up: Callable[[Tally[Any]], bool] = lambda votes: False,
         unless: asyncio.Future[Any] | None = None,
+        may_heal: Callable[[Tally[Any]], bool] = lambda votes: False,
     ) -> Tally[Any]:
         """Counts replies until a quorum of the membership has answered or no longer can, until
         `gives_up` returns true, or until `unless` is done. If the request has a name `what`, a long
-        wait is logged."""
+        wait is logged. While `may_heal` returns true, a majority of failures is asked again."""
         late_ms = self.clock.now_ms() + LONG_WAIT_MS
         log_at_ms = late_ms if what else None
 
         def is_over(votes: Tally[Any]) -> bool:
             nonlocal log_at_ms
-            if is_decided(votes) or gives_up(votes):
+            if votes.verdict is VoteResult.WON or gives_up(votes):
+                return True
+            if votes.verdict is VoteResult.LOST and not may_heal(votes):
                 return True
             if self._has_new_seats and self.clock.now_ms() >= late_ms:
                 return True  # A new writer can use the JournalNode that has moved (Q7).
@@ -473,7 +482,7 @@ class JournalChannels:
             return False
 
         votes = _tally_of(replies, self.majority, self.voters.groups)
-        await self.collect_more(votes, replies, timeout_ms, is_over, unless)
+        await self.collect_more(votes, replies, timeout_ms, is_over, unless, outlasts_failures=True)
         if votes.verdict is VoteResult.LOST and self._following and self.known.timeout_ms:
             await self.collect_more(votes, replies, self.known.timeout_ms)
         return votes
@@ -501,16 +510,20 @@ class JournalChannels:
         timeout_ms: int,
         until: Callable[[Tally[Any]], bool] | None = None,
         unless: asyncio.Future[Any] | None = None,
+        *,
+        outlasts_failures: bool = False,
     ) -> None:
         """Adds later replies to `votes`. While it waits for `until`, it sends a Repeatable request
-        again to the journals that have failed."""
+        again to the journals that have failed; with `outlasts_failures` even if none is silent."""
         deadline = Deadline(self.clock.now_ms(), timeout_ms)
         repeatable = replies if until is not None and isinstance(replies, Repeatable) else None
         while True:
             if repeatable is not None:
                 repeatable.recount(votes, self.clock.now_ms())
             self._count_done(votes, replies)
-            if votes.complete or (until and until(votes)) or (unless and unless.done()):
+            if (until and until(votes)) or (unless and unless.done()):
+                return
+            if votes.complete and not (repeatable and outlasts_failures and votes.failures):
                 return
             if self._following and not self.is_pinned and self.is_outdated:
                 return
@@ -525,7 +538,9 @@ class JournalChannels:
                 repeated, due_ms = repeatable.repeat(votes, self.clock.now_ms())
                 pending, wait_ms = [*pending, *repeated], min(wait_ms, due_ms)
             await asyncio.wait(
-                pending, timeout=min(wait_ms, TICK_MS) / 1000, return_when=asyncio.FIRST_COMPLETED
+                pending or [asyncio.Future()],
+                timeout=min(wait_ms, TICK_MS) / 1000,
+                return_when=asyncio.FIRST_COMPLETED,
             )
 
     def _count_done(self, votes: Tally[Any], replies: Replies) -> None:

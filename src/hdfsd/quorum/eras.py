@@ -31,6 +31,7 @@ the era that the JournalNodes shall leave."""
 SKIPPED_ERAS_MAX = 1 << 20
 """A journal whose directories were written anew has forgotten its era, so it skips a random number
 of eras. This limit keeps the epochs exact in metrics, which are floating-point numbers."""
+MOVED_ERA = era_of(MOVED_EPOCH)
 OTHER_ERA = "it has another history than the other JournalNodes, and takes no part"
 CURE = (
     "stop it, move its journal directory away, run `hdfsd prepare journalnode` there, and start it"
@@ -43,6 +44,18 @@ def era_at(promised: Epoch) -> int | None:
     or accepts none. A salvage or a restore promises the number before the first epoch of an era.
     That only announces the era, which the next writer then begins."""
     return era_of(promised - 1) if 0 < promised < MOVED_EPOCH else None
+
+
+def reported_era(promised: Epoch) -> int | None:
+    """Returns the era in a JournalNode's answers. A journal whose edits were moved away has one of
+    its own, so that it can't join the journal that has them now (Q11)."""
+    return MOVED_ERA if promised >= MOVED_EPOCH else era_at(promised)
+
+
+def may_follow(promised: Epoch, era: int | None) -> bool:
+    """Returns whether a journal with this promise may learn from a peer that reports `era`."""
+    own = reported_era(promised)
+    return era in (None, own) or (own is None and era != MOVED_ERA)
 
 
 def era_in(message: Message) -> int | None:

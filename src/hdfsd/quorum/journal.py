@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from hdfsd.base.ids import Epoch
 from hdfsd.ports.http import HttpClient
 from hdfsd.quorum import takeover
 from hdfsd.quorum.channels import JournalChannels
@@ -25,6 +26,9 @@ class QuorumJournal(QuorumWriter, QuorumReader):
         """Moves the freshly formatted JournalNodes to a new era, so that a directory from before
         the format stays out of every quorum if it is put back (Q8)."""
         await takeover.begin_era(self._channels, is_rewritten=True)
+
+    async def continue_epochs(self, epoch: Epoch) -> None:
+        await takeover.continue_epochs(self._channels, epoch)
 
     async def is_moved(self) -> bool:
         return await takeover.is_moved(self._channels)

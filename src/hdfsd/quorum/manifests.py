@@ -76,6 +76,13 @@ async def newest_txid(channels: JournalChannels) -> TxId:
     return durable_edits.newest_txid(manifests, channels.copies_needed)
 
 
+async def highest_txid(channels: JournalChannels) -> TxId:
+    """Returns the last transaction that any journal of a quorum has, beyond which no recovery by
+    that quorum can reach. Raises QuorumLost."""
+    manifests = await channels.following(lambda: read_manifests(channels, TxId(1), True))
+    return max((one.last_txid for some in manifests.values() for one in some), default=TxId(0))
+
+
 def _segments(
     answers: Mapping[NodeId, Any], count_max: int | None
 ) -> dict[NodeId, Sequence[RemoteSegment]]:

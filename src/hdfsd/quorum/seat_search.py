@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
 from hdfsd.base.errors import LinkError, PeerError, RemoteFault
-from hdfsd.base.ids import Address
+from hdfsd.base.ids import Address, StorageInfo
 from hdfsd.config.nameservices import JournalAddress
 from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.quorum import seats
 from hdfsd.quorum.seats import Seating, Sighting
+from hdfsd.quorum.strangers import StrangerCheck
 from hdfsd.quorum.voters import majority
 from hdfsd.rpc.client import RpcClient
 from hdfsd.storage.journal_members import Membership, identity_in, newest, record_in, size_in
@@ -32,6 +33,8 @@ class SeatSearch:
     dice: Dice
     user: str
     answer_ms: int = ANSWER_MS
+    storage: Callable[[], StorageInfo | None] = lambda: None
+    """The function that returns the cluster whose JournalNodes count, or None for any (Q11)."""
 
     async def nodes(self) -> tuple[Address, ...]:
         """Returns the JournalNodes for a tool that counts no votes: the listed ones, or the seats
@@ -91,6 +94,7 @@ class SeatSearch:
         client = RpcClient(
             self.network, unasked.address, QJOURNAL_PROTOCOL, user=self.user, dice=self.dice
         )
+        client.vet = StrangerCheck(unasked.address, self.journal.journal_id, self.storage)
         try:
             request = qjournal.IsFormattedRequestProto(jid=jid)
             answer = await client.call("isFormatted", request, deadline_ms=self.answer_ms)

@@ -37,13 +37,22 @@ class StallWatch:
     usable_in_new_epoch: Callable[[Progress], Set[NodeId]]
 
     async def require_quorum(
-        self, replies: Replies, timeout_ms: int, gives_up: Callable[[], bool] = lambda: False
+        self,
+        replies: Replies,
+        timeout_ms: int,
+        gives_up: Callable[[], bool] = lambda: False,
+        may_heal: Callable[[Tally[Any]], bool] = lambda votes: False,
     ) -> Tally[Any]:
         """Returns the replies of a quorum. Raises QuorumLost, which may be Stalled."""
         watch = asyncio.ensure_future(self.until_stalled(lambda: _outcomes(replies), timeout_ms))
         try:
             votes = await self.channels.collect_majority(
-                replies, timeout_ms, what=self.what, gives_up=lambda _: gives_up(), unless=watch
+                replies,
+                timeout_ms,
+                what=self.what,
+                gives_up=lambda _: gives_up(),
+                unless=watch,
+                may_heal=may_heal,
             )
             if watch.done() and not votes.is_won_without(()):
                 raise watch.result()

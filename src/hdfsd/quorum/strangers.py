@@ -1,37 +1,69 @@
-"""Driver. Keeps a channel away from the JournalNode of another cluster that has an old address.
+"""Driver. Decides on each new connection whether a JournalNode belongs to this cluster (Q11).
 
-Most requests name only the journal, and clusters often have the same name for it. So the request of
-a writer with a higher epoch would depose the writer of that cluster.
+Most requests name only the journal, and clusters often have the same name for it. A stranger would
+therefore pass on its epoch, lineage and members, and our writer could depose the stranger's own.
+
+Our JournalNodes name their namespace. Hadoop's and those of hdfsd 0.7.0 tell only its creation time,
+which settles the question if it is equal to the millisecond. Another time may come from an upgrade.
+A proposal of epoch 0 then decides: it never succeeds, but the namespaces are compared first.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 
-from hdfsd.base.errors import ConnectFailed, HdfsdError, NoSuchMethod, WrongHost
-from hdfsd.rpc.client import RpcClient
-from hdfsd.storage.journal_members import details_in
+from hdfsd.base.errors import OtherCluster, RemoteFault
+from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo
+from hdfsd.rpc.client import Ask
+from hdfsd.storage.journal_members import NAMESPACE, details_in, namespace_of
 from hdfsd.wire.messages import qjournal
+from hdfsd.wire.storage_info import namespace_message
 
-SURVEY_MS = 20_000
+_MISMATCHES = ("Incompatible namespaceID", "Incompatible clusterID")
 
 
-async def refuse_stranger(
-    new_client: Callable[[], RpcClient], journal_id: str, namespace: str
-) -> None:
-    """Raises ConnectFailed unless the JournalNode has this namespace, has none, or is Hadoop's,
-    which can't be asked."""
-    client, request = new_client(), qjournal.IsFormattedRequestProto()
-    request.jid.identifier = journal_id
-    try:
-        answer = await client.call("surveyJournal", request, deadline_ms=SURVEY_MS)
-    except NoSuchMethod:
-        return
-    except ConnectFailed:
-        raise
-    except HdfsdError as error:
-        raise ConnectFailed(f"{client.address}: {error}") from error
-    finally:
-        await client.close()
-    if (found := details_in(answer).get("namespace")) and found != namespace:
-        raise WrongHost(f"{client.address}: its old address now belongs to namespace {found}")
+class StrangerCheck:
+    """The check of the JournalNode at one address. An instance serves as `RpcClient.vet`."""
+
+    def __init__(
+        self, address: Address, journal_id: str, own: Callable[[], StorageInfo | None]
+    ) -> None:
+        """`own` returns the storage of this cluster, or None if any JournalNode will do."""
+        self._address, self._own = address, own
+        self._jid = qjournal.JournalIdProto(identifier=journal_id)
+        self._refused: tuple[StorageInfo, int, str] | None = None
+        """The own storage, the stranger's creation time and the words of the last refusal."""
+
+    async def __call__(self, ask: Ask) -> None:
+        """Raises OtherCluster for a stranger. A JournalNode that is not formatted or can't answer
+        passes, because it refuses the other requests too."""
+        if (own := self._own()) is None or not own.namespace_id:
+            return
+        with suppress(RemoteFault):
+            answer = await ask(
+                "getJournalCTime", qjournal.GetJournalCTimeRequestProto(jid=self._jid)
+            )
+            if found := details_in(answer).get(NAMESPACE):
+                why = "" if found == namespace_of(own) else f"it has namespace {found}"
+            else:
+                why = await self._compare_unnamed(ask, own, answer.resultCTime)
+            if why:
+                raise OtherCluster(f"{self._address} belongs to another cluster: {why}")
+
+    async def _compare_unnamed(self, ask: Ask, own: StorageInfo, ctime_ms: int) -> str:
+        """Returns the difference, or "". Hadoop logs each refusal, so it is not asked again."""
+        if ctime_ms and ctime_ms == own.ctime_ms:
+            return ""
+        if ctime_ms and self._refused and self._refused[:2] == (own, ctime_ms):
+            return self._refused[2]
+        info = namespace_message(NamespaceInfo(own, ""))
+        try:
+            await ask(
+                "newEpoch", qjournal.NewEpochRequestProto(jid=self._jid, nsInfo=info, epoch=0)
+            )
+        except RemoteFault as fault:
+            if any(words in fault.message for words in _MISMATCHES):
+                self._refused = own, ctime_ms, fault.message.splitlines()[0]
+                return self._refused[2]
+        return ""

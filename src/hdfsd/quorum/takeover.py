@@ -100,6 +100,10 @@ class TakeoverDriver:
         )
         replies = channels.read_all(what, qjournal.GetJournalStateRequestProto(), timeout_ms)
         votes = await channels.collect_majority(replies, timeout_ms, what=what)
+        heard = {j: Epoch(one.lastPromisedEpoch) for j, one in votes.answers_of_all_eras.items()}
+        is_lost = votes.verdict is not VoteResult.WON and machine.own_epoch is None
+        if is_lost and MOVED_EPOCH in heard.values() and votes.is_quorum(heard):
+            return heard  # No majority refutes the move, which some journals may have missed.
         votes.require(what, timeout_ms)
         self._silent_witnesses.clear()
         self._reachable.clear()
@@ -238,7 +242,11 @@ class TakeoverDriver:
     async def _quorum(self, what: str, replies: Replies, timeout_ms: int) -> Tally[Any]:
         machine = self._machine
         watch = StallWatch(self._channels, what, machine.stall_ms, machine.usable_in_new_epoch)
-        return await watch.require_quorum(replies, timeout_ms)
+        return await watch.require_quorum(
+            replies,
+            timeout_ms,
+            may_heal=lambda votes: self._left_ms() > 0 and machine.may_heal(votes),
+        )
 
     async def _hear_witnesses(self, votes: Tally[Any], replies: Replies) -> None:
         restarted = {j for j, one in self._channels.by_journal.items() if one.may_be_outdated}
@@ -266,6 +274,13 @@ async def begin_era(channels: JournalChannels, *, is_rewritten: bool) -> None:
     eras were used before. Raises QuorumLost."""
     promised = await _highest_promise(channels)
     await _begin_era(channels, promised, is_rewritten=is_rewritten)
+
+
+async def continue_epochs(channels: JournalChannels, epoch: Epoch) -> None:
+    """Makes freshly formatted journals promise the last epoch of the journal that they replace. A
+    JournalNode that has missed the move then only lags if it turns up among them (Q11)."""
+    replies, timeout_ms = _send_proposal(channels, epoch), channels.settings.new_epoch_ms
+    await channels.wait_for_majority(f"newEpoch({epoch})", replies, timeout_ms)
 
 
 async def _begin_era(channels: JournalChannels, promised: Epoch, *, is_rewritten: bool) -> Epoch:

@@ -234,6 +234,12 @@ class Takeover:
         is_doubtful = not self._is_reconnection and not restarted.isdisjoint(votes.answers)
         return is_doubtful or self._was_short
 
+    def may_heal(self, votes: Tally[Any]) -> bool:
+        """Returns whether a writer that reconnects repeats a failed proposal, as after a full disk.
+        It must keep its epoch: with a higher one, it would overlook a rival in between (Q6)."""
+        spent = refusers(votes.failures, Refusal.EPOCH_SPENT, Refusal.OUTDATED_MEMBERS)
+        return self.step is Step.PROPOSE and self._is_reconnection and not spent
+
     def can_choose(self, votes: Tally[Any]) -> bool:
         """Returns whether the answers to PREPARE allow the choice of a copy."""
         return _is_consistent_quorum(votes, self._left_out(votes))

@@ -13,6 +13,7 @@ from hdfsd.base.errors import (
     IOFault,
     JournalNotFormatted,
     LinkError,
+    OtherCluster,
     QuorumLost,
     RemoteFault,
 )
@@ -218,7 +219,7 @@ class QuorumWriter:
             reply.add_done_callback(_log_failure(f"the purge below txid {min_txid} on {journal}"))
 
     async def format(self, namespace: NamespaceInfo, force: bool = False) -> None:
-        self._channels.namespace = namespace
+        self._channels.namespace, self._channels.is_formatting = namespace, True
         self._channels.keeps_lineage, self._channels.lineage = False, UNKNOWN
         request = qjournal.FormatRequestProto(nsInfo=namespace_message(namespace), force=force)
         self._check_configured()
@@ -251,6 +252,7 @@ class QuorumWriter:
             raise QuorumLost("discardSegments needs all JournalNodes", reasons)
 
     async def has_data(self) -> bool:
+        self._channels.is_formatting = True
         votes = await self._ask_all("isFormatted", qjournal.IsFormattedRequestProto())
         failures = votes.reasons("no answer")
         self._check_configured()
@@ -348,8 +350,8 @@ class QuorumWriter:
             state = await channels.journal_state(
                 channels.successor_of(channel), channels.settings.write_ms
             )
-        except LinkError:
-            return RETRY_S
+        except LinkError as error:
+            return REFUSED_S if isinstance(error, OtherCluster) else RETRY_S
         except JournalNotFormatted:
             channel.has_begun = False
             return REFUSED_S

@@ -50,14 +50,16 @@ async def ask_silence(
 
 async def ask_last_txid(channels: JournalChannels, timeout_ms: int) -> int | None:
     """Returns the last transaction that any JournalNode of a quorum has, or None if no quorum
-    answers. It is 0 if they do not report it."""
+    answers. It is 0 if one of them does not report it."""
 
     async def ask() -> int | None:
         replies = channels.read_all("isFormatted", qjournal.IsFormattedRequestProto(), CALL_MS)
         votes = await channels.collect_majority(replies, timeout_ms)
         if not channels.voters.is_quorum(votes.answers):
             return None
-        return max(_reported(votes, LAST_TXID).values(), default=0)
+        reported = _reported(votes, LAST_TXID)
+        is_hadoops = (j not in reported and one.isFormatted for j, one in votes.answers.items())
+        return 0 if any(is_hadoops) else max(reported.values(), default=0)
 
     try:
         return await channels.following(ask)

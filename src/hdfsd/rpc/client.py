@@ -14,6 +14,7 @@ import asyncio
 import math
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Protocol, cast
 
 from hdfsd.base.errors import (
@@ -62,6 +63,10 @@ class ClientLimits:
     """ipc.ping.interval: how often to send a ping while replies are outstanding."""
     pulse_ms: int = 0
     """If not 0, pings are sent at this interval at all times, and the server can rely on them."""
+
+
+Ask = Callable[[str, Message], Awaitable[Any]]
+"""A function that calls a method with a request, and returns the response."""
 
 
 class Waiter(Protocol):
@@ -142,9 +147,9 @@ class RpcClient:
         """The IP address and port of the server on the last connection."""
         self.is_lossy = False
         """Whether pulses tell the server that the link loses many packets."""
-        self.vet: Callable[[], Awaitable[None]] | None = None
-        """A check before each connection to an address that the name service has not confirmed. It
-        raises ConnectFailed if the address belongs to another daemon."""
+        self.vet: Callable[[Ask], Awaitable[None]] | None = None
+        """A check of the server, which makes the first calls on each connection while all others
+        wait. If it raises LinkError, they fail with ConnectFailed."""
         self._is_confirmed = True
 
     @property
@@ -272,6 +277,7 @@ class _Link(asyncio.Protocol):
         "_flush_scheduled",
         "_handshake",
         "_has_read",
+        "_is_vetted",
         "_loop",
         "_opening",
         "_out",
@@ -307,6 +313,7 @@ class _Link(asyncio.Protocol):
         """The call ids of the frames in `_out`: only these calls may fail with ConnectFailed."""
         self._flush_scheduled = False
         self._has_read = False
+        self._is_vetted = client.vet is None
         self._ping_timer: asyncio.TimerHandle | None = None
         self.opened: asyncio.Future[None] = loop.create_future()
         self.ended: asyncio.Future[None] = loop.create_future()
@@ -326,18 +333,34 @@ class _Link(asyncio.Protocol):
 
     async def _open(self, network: Network, deadline_ms: int) -> None:
         try:
-            if not await self._client.look_up() and self._client.vet is not None:
-                await self._client.vet()
+            await self._client.look_up()
             for may_repeat in (True, False):
                 await network.connect(self._client.address, lambda: self, deadline_ms=deadline_ms)
                 if self._handshake is not None and not self.ended.done():
                     await self._authenticate(self._handshake, may_repeat=may_repeat)
                 if self._transport is not None or self.ended.done():
                     break
-        except ConnectFailed as error:
+            if self._client.vet is not None and not self.ended.done():
+                await self._client.vet(partial(self._ask_first, deadline_ms))
+            self._is_vetted = True
+            self._flush()
+        except (LinkError, ConfigError) as error:
             self._end(error)
+        except PeerError as error:
+            self._end(ConnectFailed(f"{self._client.address}: {error}"))
         finally:
             self._opening = None
+
+    async def _ask_first(self, deadline_ms: int, name: str, request: Message) -> Any:
+        """Makes a call ahead of those that wait in `_out`."""
+        if self.ended.done():
+            raise ConnectFailed(f"{self._client.address}: the connection has ended")
+        client, answer = self._client, self._loop.create_future()
+        method, payload = PROTOCOLS[client.protocol].methods[name], request.SerializeToString()
+        self.send(method, payload, deadline_ms, client.next_call_id(), 0, answer)
+        self._out_ids.pop()
+        self._write(self._out.pop())
+        return await answer
 
     async def _authenticate(self, handshake: ClientHandshake, *, may_repeat: bool) -> None:
         """Authenticates, or ends the link. If a new ticket may help, it only drops the connection,
@@ -415,7 +438,7 @@ class _Link(asyncio.Protocol):
             retry_count=retry_count,
             state_id=self._client.state_id if self._client.aligned else None,
         )
-        if now and not self._out and self._transport is not None and self._handshake is None:
+        if now and not self._out and self._may_send():
             self._write(frame)
             return
         self._out.append(frame)
@@ -430,8 +453,11 @@ class _Link(asyncio.Protocol):
         self._flush_scheduled = False
         self._flush()
 
+    def _may_send(self) -> bool:
+        return self._transport is not None and self._handshake is None and self._is_vetted
+
     def _flush(self) -> None:
-        if self._out and self._transport is not None and self._handshake is None:
+        if self._out and self._may_send():
             self._write(b"".join(self._out))
             self._out.clear()
             self._out_ids.clear()

@@ -32,6 +32,7 @@ from hdfsd.ports.shared_files import (
 from hdfsd.shared_dir.segments import (
     COMMITTED,
     DurableEnd,
+    is_discarded,
     left_over,
     missing_end,
     moved_aside,
@@ -132,6 +133,8 @@ async def _read_unfinished(
             found.append(unfinished)
     # Empty segments are renamed last, because a segment of the same name may hold transactions.
     found += [u for u in empty if files.parse_set_aside(u.segment.name) is None]
+    if is_discarded(end, names):
+        end = DurableEnd.parse(None)
     return found, last, missing_end(last, end, seen)
 
 

@@ -29,6 +29,7 @@ from hdfsd.ports.journal import SegmentInfo
 WRITER = "hdfsd-writer"
 COMMITTED = "committed-txid"
 MOVED = "VERSION.moved"
+_TRASH = ".trash"
 _END = struct.Struct(">qq")
 _OLD_END = struct.Struct(">q")
 _MOVING = re.compile(r"edits_inprogress_(\d+)\.\w+\.moving")
@@ -145,6 +146,12 @@ def readable(segments: Sequence[SegmentFile], end: DurableEnd) -> list[SegmentIn
         if last >= first:
             found.append(SegmentInfo(first, last, segment.in_progress))
     return found
+
+
+def is_discarded(end: DurableEnd, names: Iterable[str]) -> bool:
+    """Returns whether a rollback has discarded the recorded end. Hadoop's leaves the record."""
+    discarded = (files.parse_segment(n.removesuffix(_TRASH)) for n in names if n.endswith(_TRASH))
+    return any(one and one.first_txid <= end.last_txid <= (one.last_txid or 0) for one in discarded)
 
 
 def missing_end(last_txid: int, end: DurableEnd, seen_txid: bytes | None) -> str | None:

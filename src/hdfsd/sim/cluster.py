@@ -137,6 +137,7 @@ class Cluster:
     `restart_ms`."""
 
     _base_options = staticmethod(base_options)
+    info, lock_machine = INFO, "zk"
 
     def __init__(
         self,
@@ -151,7 +152,7 @@ class Cluster:
         self.layout = layout
         self.checker = InvariantChecker(world.loop, len(layout.journalnodes) // 2 + 1)
         self.checker.name_of = world.name_of
-        self.locks = LockService(world, "zk", session_ms=session_ms)
+        self.locks = LockService(world, self.lock_machine, session_ms=session_ms)
         self.options = {**self._base_options(layout), **options}
         self.namenodes: dict[str, NameNodeServer] = {}
         """The last server of each NameNode, whether it is still running or not."""
@@ -319,7 +320,7 @@ class Cluster:
         `-bootstrapStandby`. The JournalNodes must be running."""
         namespace = self.new_namespace()
         self.first_image = b"".join(
-            save(namespace, ImageHeader(INFO.storage.namespace_id, TxId(0)))
+            save(namespace, ImageHeader(self.info.storage.namespace_id, TxId(0)))
         )
         for name in self.layout.namenodes:
             process = self.machines[name].start("format", self._format)
@@ -331,14 +332,14 @@ class Cluster:
     async def _format(self, process: Process) -> None:
         settings = self._settings[process.machine.name]
         if process.machine.name == self.layout.voters[0]:
-            journal = open_journal(settings, INFO, process, USER)
-            await journal.format(INFO)
+            journal = open_journal(settings, self.info, process, USER)
+            await journal.format(self.info)
             await journal.close()
         storage = NameStorage(
             disk=process.disk, image_dirs=settings.name_dirs, edits_dirs=settings.edits_dirs
         )
         storage.lock()
-        await storage.format(INFO, "")
+        await storage.format(self.info, "")
 
         async def body() -> AsyncIterator[bytes]:
             yield self.first_image

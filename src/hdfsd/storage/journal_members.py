@@ -43,6 +43,8 @@ the journal was loaded. Its directory may have been put back to an older copy (Q
 CONFIRMED_TXID = "confirmed_txid"
 """The detail of a manifest that repeats the committed txid if that has come from a writer, and not
 from a file that may be damaged."""
+NAMESPACE = "namespace"
+"""The detail of a request or an answer that names the sender's cluster (Q11)."""
 MISSES_JOURNALS = "misses_journals"
 """The detail of an active NameNode's status that says that the journals do not confirm it."""
 OUTDATED = "the writer knows an outdated set of JournalNodes"

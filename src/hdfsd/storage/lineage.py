@@ -89,6 +89,8 @@ class Lineage:
     has_diverged: bool = False
     """Whether a writer or a majority has contradicted this copy, and none has agreed since."""
     proposals: tuple[Proposal, ...] = ()
+    images: tuple[str, ...] = ()
+    """In the file of a name directory, the digests of the images whose past this is."""
 
     def __bool__(self) -> bool:
         return bool(self.timelines)
@@ -173,7 +175,9 @@ class Lineage:
     def encoded(self) -> bytes:
         """The form in messages and files: a CRC-32, a blank and a line of JSON."""
         fields = self.timelines, self.complete_from, self.decided, self.has_diverged, self.proposals
-        body = json.dumps(fields, separators=(",", ":")).encode()
+        body = json.dumps(
+            (*fields, self.images) if self.images else fields, separators=(",", ":")
+        ).encode()
         return b"%08x %s\n" % (zlib.crc32(body), body)
 
 
@@ -187,11 +191,12 @@ def parse_lineage(data: bytes, where: str) -> Lineage:
     if checksum != b"%08x" % zlib.crc32(body):
         raise CorruptData(where, 0, "the lineage has a wrong checksum")
     try:
-        rows, complete_from, (epoch, txid, is_end), has_diverged, chosen, *_ = json.loads(body)
+        rows, complete_from, (epoch, txid, is_end), has_diverged, chosen, *more = json.loads(body)
         timelines = tuple(Timeline(*map(int, row)) for row in rows)
         proposals = tuple(Proposal(*map(int, row)) for row in chosen)
         fact = Decided(int(epoch), int(txid), bool(is_end))
-        return Lineage(timelines, int(complete_from), fact, bool(has_diverged), proposals)
+        images = tuple(map(str, more[0])) if more else ()
+        return Lineage(timelines, int(complete_from), fact, bool(has_diverged), proposals, images)
     except (TypeError, ValueError, OverflowError, RecursionError) as error:
         raise CorruptData(where, 0, f"not a lineage: {error}") from None
 

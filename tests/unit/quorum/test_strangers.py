@@ -1,11 +1,18 @@
-"""Old addresses of JournalNodes that belong to other JournalNodes."""
+"""Addresses of JournalNodes that belong to other JournalNodes."""
 
 from __future__ import annotations
 
+import asyncio
+from contextlib import nullcontext
 from dataclasses import replace
 
-from hdfsd.base.ids import TxId
+import pytest
+
+from hdfsd.base.errors import IOFault, OtherCluster
+from hdfsd.base.ids import Address, Epoch, TxId
+from hdfsd.quorum.strangers import StrangerCheck
 from hdfsd.sim.journals import INFO
+from hdfsd.wire.messages import Message, qjournal
 from tests.support.edit_frames import frames
 from tests.support.fakes.simulated_quorum import Quorum, nodes, pause, roll, simulated, write
 
@@ -21,14 +28,14 @@ async def test_a_writer_leaves_the_journal_of_another_cluster_alone(quorum: Quor
     writer = await quorum.writer(5)
     quorum.calls.clear()
 
-    quorum.world.fabric.keep_old_address("nn", "jn3", "jn4")
+    quorum.world.fabric.keep_old_address("nn", "jn3", "jn4", is_confirmed=True)
     quorum.world.fabric.keep_old_address("nn", "jn2", "jn2")
     await quorum.start("23")
     await writer.close()
     writer = await quorum.writer(8)
     await roll(writer, 6)
     await write(writer, 9)
-    assert {method for digit, method, _ in quorum.calls if digit == "4"} == {"survey_journal"}
+    assert {method for digit, method, _ in quorum.calls if digit == "4"} == {"get_journal_c_time"}
     assert quorum.hosted("4").acceptor.state.promised == 0
 
 
@@ -47,3 +54,37 @@ async def test_a_recovery_copies_only_from_its_source(quorum: Quorum) -> None:
     await pause()
     assert "3" in quorum.receivers("accept_recovery")
     assert [quorum.finalized(digit) for digit in "123"] == [frames(1, 7), frames(1, 7), b""]
+
+
+@pytest.mark.parametrize(
+    ("ctime_ms", "refusal", "calls", "is_stranger"),
+    [
+        (INFO.storage.ctime_ms, "", 2, False),
+        (5, "Proposed epoch 0 <= last promise 3", 4, False),
+        (5, "Incompatible namespaceID for journal", 3, True),
+        (0, "Incompatible clusterID for journal", 4, True),
+    ],
+)
+def test_hadoops_journalnode_is_known_by_its_time_or_its_refusal(
+    ctime_ms: int, refusal: str, calls: int, is_stranger: bool
+) -> None:
+    asked = []
+
+    async def ask(method: str, request: Message) -> Message:
+        asked.append(request)
+        if method == "getJournalCTime":
+            return qjournal.GetJournalCTimeResponseProto(resultCTime=ctime_ms)
+        assert request.epoch == 0
+        raise IOFault(refusal)
+
+    check = StrangerCheck(Address("jn1", 8485), "ns", lambda: INFO.storage)
+    for _ in range(2):
+        with pytest.raises(OtherCluster) if is_stranger else nullcontext():
+            asyncio.run(check(ask))
+    assert len(asked) == calls
+
+
+@simulated
+async def test_a_new_journal_continues_the_epochs_of_the_former_one(quorum: Quorum) -> None:
+    await quorum.journal().continue_epochs(Epoch(40))
+    assert (await quorum.writer(1)).epoch == 41

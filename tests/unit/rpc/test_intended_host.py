@@ -2,8 +2,8 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.base.errors import IOFault
-from hdfsd.rpc.intended_host import is_from_other_host, meant_for, require_intended
+from hdfsd.base.errors import IOFault, OtherCluster, WrongHost
+from hdfsd.rpc.intended_host import meant_for, require_intended, wrong_address
 from hdfsd.wire.messages import zkfc
 
 
@@ -18,5 +18,13 @@ def test_only_a_request_that_names_another_host_is_refused(own: str) -> None:
     require_intended(request, [own])
     with pytest.raises(IOFault, match=f"now belongs to {own}") as refusal:
         require_intended(meant_for(request, "nn1.a.example"), [own])
-    assert is_from_other_host(refusal.value)
-    assert not is_from_other_host(IOFault("the disk is full"))
+    assert type(wrong_address(refusal.value)) is WrongHost
+    assert wrong_address(IOFault("the disk is full")) is None
+
+
+def test_only_a_request_that_names_another_namespace_is_refused() -> None:
+    for named, own in (("7", "7"), ("", "7"), ("7", "")):
+        require_intended(meant_for(zkfc.GracefulFailoverRequestProto(), "", named), ["nn1"], own)
+    with pytest.raises(IOFault) as refusal:
+        require_intended(meant_for(zkfc.GracefulFailoverRequestProto(), "", "8"), ["nn1"], "7")
+    assert type(wrong_address(refusal.value)) is OtherCluster

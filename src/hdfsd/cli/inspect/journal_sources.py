@@ -11,6 +11,7 @@ import asyncio
 import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from urllib.parse import quote, urlsplit
 
 from hdfsd.base.errors import (
@@ -31,6 +32,7 @@ from hdfsd.editlog.segment_check import SegmentCheck, SegmentReport
 from hdfsd.journal import inventory, layout
 from hdfsd.journal.state import Segment
 from hdfsd.quorum.inspect import AcceptedRecovery, JournalContent
+from hdfsd.quorum.listing import list_segments
 from hdfsd.rpc.client import RpcClient
 from hdfsd.shared_dir.segments import COMMITTED, DurableEnd
 from hdfsd.storage import version_file
@@ -285,10 +287,9 @@ async def _read_with(
     state = await client.call(
         "getJournalState", qjournal.GetJournalStateRequestProto(jid=jid), deadline_ms=REQUEST_MS
     )
-    manifest = await client.call(
-        "getEditLogManifest",
+    manifest = await list_segments(
+        partial(client.call, "getEditLogManifest", deadline_ms=REQUEST_MS),
         qjournal.GetEditLogManifestRequestProto(jid=jid, sinceTxId=0, inProgressOk=True),
-        deadline_ms=REQUEST_MS,
     )
     base = _http_url(live.address, state)
     name = f"service=JournalNode,name=Journal-{live.journal_id}"

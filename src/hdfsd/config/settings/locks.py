@@ -20,6 +20,8 @@ NAMESPACE_KEY = "hdfsd.ha.kubernetes.namespace"
 SERVICE_KEY = "hdfsd.ha.kubernetes.service"
 LEASE_S_MIN, LEASE_S_MAX = 2, 3600
 """The limits of a lease's duration. etcd with its default timing grants no less than 2 s."""
+CONFIRMED_MS = 2_000
+"""How long a majority's confirmation that a NameNode is the writer is valid."""
 SILENCE_KEY = "hdfsd.ha.takeover.silence"
 SILENCE_MS_MIN, SILENCE_MS_MAX = 200, 60_000
 PORT_MAX = 65535

@@ -246,7 +246,8 @@ class _Move:
                             "the edits were moved away from both journals, which may be the same"
                             " one: name the journal that has them with -from. Nothing was changed"
                         )
-                    if not await self._format(journal, last_txid):
+                    epoch = old.epoch if isinstance(old, QuorumJournal) else None
+                    if not await self._format(journal, last_txid, former_epoch=epoch):
                         return False
                     await copy_journal(old, journal, images=images, last_txid=last_txid)
                     if (found := await journal.newest_txid()) != last_txid:
@@ -284,6 +285,7 @@ class _Move:
         last_txid: TxId,
         *,
         goes_back: bool = False,
+        former_epoch: Epoch | None = None,
         begin: Callable[[], Awaitable[None]] | None = None,
     ) -> bool:
         """Formats the journal if the user agrees. `begin` is called before the first change."""
@@ -297,6 +299,8 @@ class _Move:
         await journal.format(self._info, force=bool(existing))
         if goes_back and isinstance(journal, QuorumJournal):
             await journal.begin_era()
+        elif former_epoch and isinstance(journal, QuorumJournal):
+            await journal.continue_epochs(former_epoch)
         await journal.recover()
         return True
 

@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
-from hdfsd.base.ids import Address
+from hdfsd.base.ids import Address, NamespaceInfo
 from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.failover.causes import NO_JOURNALS, NO_MACHINE
 from hdfsd.failover.takeover.cut_rule import CutSuspicion
@@ -43,7 +43,8 @@ class HolderWatch:
 
     def __init__(
         self,
-        journals: JournalChannels,
+        open_journals: Callable[[NamespaceInfo], JournalChannels],
+        namespace: Callable[[], NamespaceInfo],
         lock: SeizableLock,
         network: Network,
         clock: Clock,
@@ -59,7 +60,8 @@ class HolderWatch:
         """Whether the last checks before a takeover have passed."""
         self._obstacle = ""
         """Why the local NameNode has not taken over, as last logged."""
-        self._journals = journals
+        self._open_journals, self._namespace = open_journals, namespace
+        self._journals = open_journals(namespace())
         self._lock = lock
         self._network = network
         self._clock = clock
@@ -202,6 +204,10 @@ class HolderWatch:
         return None if self._is_refusing else answer
 
     async def _ask(self, needed_ms: int | None) -> Testimony:
+        if (namespace := self._namespace()) != self._journals.namespace:
+            # Until the NameNode has named its cluster, a stranger may have passed on its members.
+            former, self._journals = self._journals, self._open_journals(namespace)
+            await former.close()
         return Testimony(*await ask_silence(self._journals, needed_ms, self._limit_ms))
 
     async def _keep_journals_connected(self) -> None:

@@ -25,6 +25,7 @@ from typing import Protocol
 
 from hdfsd.base.errors import HdfsdError, StandbyError, ensure
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
+from hdfsd.config.settings.locks import CONFIRMED_MS
 from hdfsd.editlog import codec
 from hdfsd.editlog.buffer import Batch, EditsDoubleBuffer
 from hdfsd.editlog.ops import EditOp, EndLogSegmentOp, StartLogSegmentOp
@@ -35,8 +36,6 @@ from hdfsd.ports.journal import JournalWriter
 from hdfsd.rpc.policy import HeldCall
 from hdfsd.wire.messages import Message
 
-CONFIRMED_MS = 2_000
-"""How long a majority's confirmation that this NameNode is the writer is valid."""
 CONFIRM_MS = 500
 """How often an idle NameNode asks for that confirmation. If a standby may take over sooner than
 CONFIRMED_MS, both times shrink in proportion."""

@@ -34,6 +34,7 @@ from hdfsd.ports.disk import Disk
 from hdfsd.ports.http import HttpClient
 from hdfsd.ports.journal import EditsChunk, Journal
 from hdfsd.quorum.journal import QuorumJournal
+from hdfsd.quorum.manifests import highest_txid
 from hdfsd.quorum.writer_silence import ask_last_txid, ask_silence
 from hdfsd.rpc.client import RpcClient
 from hdfsd.standby.checkpointer import Checkpointer
@@ -285,16 +286,25 @@ class Follower:
         return last, loss and f"{TAKEOVER_WOULD_FAIL}: {loss}"
 
     async def _foreseen_loss(self, reported_txid: int, reached: int) -> str:
-        """Returns the refusal that a takeover would meet (P19), or "". Only hdfsd's JournalNodes
-        contribute to `reported_txid`, so the segments are listed if it is too low. That list may
-        lack the last edits of an unfinished segment, so a takeover can succeed after all."""
+        """Returns the refusal that a takeover would certainly meet (P19), or "". Without a
+        `reported_txid` from hdfsd's JournalNodes, the segments are listed."""
         last = reported_txid or self._state.applied_txid
         if last >= reached or self.reader is None:
             return ""
-        try:
-            async with asyncio.timeout(MANIFESTS_MS / 1000):
-                last = max(last, await self.reader.newest_txid())
-        except (HdfsdError, OSError):
-            if not reported_txid:
+        if not reported_txid:
+            try:
+                async with asyncio.timeout(MANIFESTS_MS / 1000):
+                    last = max(last, await _recoverable_txid(self.reader, reached))
+            except (HdfsdError, OSError):
                 return ""
         return describe_loss("the shared journal", last, reached) if last < reached else ""
+
+
+async def _recoverable_txid(reader: Journal, reached: int) -> int:
+    """Returns the furthest end that a recovery could find, or `reached` if that is not known.
+    Readers may not see the last edits of an unfinished segment, although they are durable."""
+    if isinstance(reader, QuorumJournal):
+        return await highest_txid(reader.channels)
+    newest = await reader.newest_txid()
+    segments = await reader.manifest(newest, in_progress_ok=True) if newest else ()
+    return reached if any(one.in_progress for one in segments) else newest

@@ -14,11 +14,13 @@ from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 
-from hdfsd.base.errors import ConnectFailed, HdfsdError, OutcomeUnknown
+from hdfsd.base.errors import ConnectFailed, HdfsdError, OutcomeUnknown, RemoteFault
+from hdfsd.base.ids import StorageInfo
 from hdfsd.ports.clock import Clock
 from hdfsd.quorum.former_writer import FormerWriter
-from hdfsd.rpc.client import RpcClient
-from hdfsd.storage.journal_members import details_in
+from hdfsd.rpc.client import Ask, RpcClient
+from hdfsd.rpc.intended_host import meant_for, wrong_address
+from hdfsd.storage.journal_members import details_in, namespace_of
 from hdfsd.wire.messages import ha_service
 
 BECOMING_ACTIVE = "is_becoming_active"
@@ -27,6 +29,17 @@ DRIFT_MS = 10
 """The allowance for rounding, and for clocks that run at different speeds."""
 POLL_MS = 20
 CALL_MS = 2_000
+
+
+async def refuse_other_cluster(own: StorageInfo, ask: Ask) -> None:
+    """Serves as `RpcClient.vet` for another NameNode, so that a stranger's state is not believed
+    (Q11). Hadoop's NameNode ignores the namespace in the request."""
+    request = meant_for(ha_service.GetServiceStatusRequestProto(), "", namespace_of(own))
+    try:
+        await ask("getServiceStatus", request)
+    except RemoteFault as fault:
+        if wrong := wrong_address(fault):
+            raise wrong from fault
 
 
 async def await_predecessor(

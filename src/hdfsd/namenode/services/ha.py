@@ -14,7 +14,7 @@ from hdfsd.namenode.services.client_reads import HA_STATES
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.rpc.intended_host import require_intended
 from hdfsd.rpc.server import Call
-from hdfsd.storage.journal_members import MISSES_JOURNALS, attach
+from hdfsd.storage.journal_members import MISSES_JOURNALS, NAMESPACE, attach, namespace_of
 from hdfsd.wire.messages import ha_service
 from hdfsd.wire.services import HA_SERVICE_PROTOCOL
 from hdfsd.wire.status_texts import IN_SAFE_MODE
@@ -37,6 +37,7 @@ class HaService:
     ) -> None:
         """`hosts` are the configured names of this NameNode."""
         self._hosts = hosts
+        self._namespace = namespace_of(context.state.info.storage)
         self._context = context
         self._lifecycle = lifecycle
         self._monitors = monitors
@@ -46,7 +47,7 @@ class HaService:
     def monitor_health(
         self, request: ha_service.MonitorHealthRequestProto, call: Call
     ) -> ha_service.MonitorHealthResponseProto:
-        require_intended(request, self._hosts)
+        require_intended(request, self._hosts, self._namespace)
         if self._monitors.unhealthy is not None:
             raise HealthCheckFailed(
                 f"The NameNode has no resources available: {self._monitors.unhealthy}"
@@ -60,7 +61,7 @@ class HaService:
     def get_service_status(
         self, request: ha_service.GetServiceStatusRequestProto, call: Call
     ) -> ha_service.GetServiceStatusResponseProto:
-        require_intended(request, self._hosts)
+        require_intended(request, self._hosts, self._namespace)
         state = self._context.state.ha_state
         reason = self._not_ready(state)
         status = ha_service.GetServiceStatusResponseProto(
@@ -68,12 +69,13 @@ class HaService:
             readyToBecomeActive=reason is None,
             notReadyReason=reason or "",
         )
+        details: dict[str, object] = {NAMESPACE: self._context.state.info.storage.colon_form()}
         if self._lifecycle.is_becoming_active:
-            attach(status, None, {BECOMING_ACTIVE: True})
+            details[BECOMING_ACTIVE] = True
         committer = self._lifecycle.committer
         if state is HAState.ACTIVE and committer is not None and not committer.is_confirmed():
-            attach(status, None, {MISSES_JOURNALS: True})
-        return status
+            details[MISSES_JOURNALS] = True
+        return attach(status, None, details)
 
     def _not_ready(self, state: HAState) -> str | None:
         if state is HAState.INITIALIZING or state is HAState.OBSERVER:
@@ -91,7 +93,7 @@ class HaService:
     async def transition_to_active(
         self, request: ha_service.TransitionToActiveRequestProto, call: Call
     ) -> ha_service.TransitionToActiveResponseProto:
-        require_intended(request, self._hosts)
+        require_intended(request, self._hosts, self._namespace)
         self._check_source(request.reqInfo.reqSource, call)
         state = self._context.state
         if not self._active_in_safemode and state.blocks.safe_mode.active:
@@ -102,7 +104,7 @@ class HaService:
     async def transition_to_standby(
         self, request: ha_service.TransitionToStandbyRequestProto, call: Call
     ) -> ha_service.TransitionToStandbyResponseProto:
-        require_intended(request, self._hosts)
+        require_intended(request, self._hosts, self._namespace)
         source = request.reqInfo.reqSource
         self._check_source(source, call)
         observing = self._context.state.ha_state is HAState.OBSERVER
@@ -115,7 +117,7 @@ class HaService:
     async def transition_to_observer(
         self, request: ha_service.TransitionToObserverRequestProto, call: Call
     ) -> ha_service.TransitionToObserverResponseProto:
-        require_intended(request, self._hosts)
+        require_intended(request, self._hosts, self._namespace)
         self._check_source(request.reqInfo.reqSource, call)
         await self._lifecycle.become_observer()
         return ha_service.TransitionToObserverResponseProto()

@@ -25,7 +25,7 @@ from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.editlog import files
 from hdfsd.namenode.storage.damage import Damage
 from hdfsd.namenode.storage.image_check import CheckImage
-from hdfsd.namenode.storage.image_lineage import store_lineage
+from hdfsd.namenode.storage.image_lineage import for_new_image, store_lineage
 from hdfsd.namenode.storage.image_receiver import Announced, IncomingImage
 from hdfsd.namenode.storage.needed_directories import Needs
 from hdfsd.namenode.storage.stored_segments import (
@@ -580,7 +580,8 @@ class NameStorage:
             partial = f"{current}/{files.checkpoint_name(txid)}"
             try:
                 await self._disk.write_atomic(f"{current}/{files.md5_name(name)}", line)
-                await store_lineage(self._disk, current, self.lineage())
+                lineage = for_new_image(self._disk, current, self.lineage(), txid)
+                await store_lineage(self._disk, current, lineage)
                 await self._disk.rename(partial, f"{current}/{name}")
                 self.damage.resolve(f"{current}/{name}")
             except OSError as error:

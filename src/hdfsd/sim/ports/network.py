@@ -111,7 +111,9 @@ class Fabric:
         """The time that the first look-up of a name takes in each process."""
         self.old_addresses: dict[tuple[str, str], tuple[SimHost, list[SimTransport]]] = {}
         """The machine to which a name wrongly leads, with the connections that went there. The key
-        is the machine that gets no answer about the name, and that name."""
+        is the machine that is misled, and that name."""
+        self.unanswered: set[tuple[str, str]] = set()
+        """The keys of `old_addresses` about which the name service gives no answer."""
         self._cuts: dict[tuple[str, str], float] = {}
         """The time of each cut, by the IP addresses of source and target."""
         self.losses: dict[tuple[str, str], float] = {}
@@ -135,13 +137,18 @@ class Fabric:
     def resolve(self, name: str) -> SimHost | None:
         return self._hosts.get(name) or self._addresses.get(name)
 
-    def keep_old_address(self, machine: str, name: str, owner: str) -> Callable[[], None]:
-        """Lets a machine's new connections to `name` lead to `owner`. Returns the repair, which
-        ends those connections, as io.network does."""
+    def keep_old_address(
+        self, machine: str, name: str, owner: str, *, is_confirmed: bool = False
+    ) -> Callable[[], None]:
+        """Lets a machine's new connections to `name` lead to `owner`; with `is_confirmed`, the name
+        service agrees. Returns the repair, which ends those connections, as io.network does."""
         self.loop.note(f"for {machine}, {name} still has the address of {owner}")
         self.old_addresses.setdefault((machine, name), (self._hosts[owner], []))
+        if not is_confirmed:
+            self.unanswered.add((machine, name))
 
         def repair() -> None:
+            self.unanswered.discard((machine, name))
             _, connections = self.old_addresses.pop((machine, name), (None, []))
             for near in connections:
                 _reset(near, near.pipe.receiver)
@@ -356,8 +363,7 @@ class SimNetwork:
             await asyncio.sleep(left_s)
             return True
         return (
-            not (is_name and fabric.look_up_s)
-            and (self._host.name, host) not in fabric.old_addresses
+            not (is_name and fabric.look_up_s) and (self._host.name, host) not in fabric.unanswered
         )
 
     async def connect(self, address: Address, factory: Callable[[], P], *, deadline_ms: int) -> P:

@@ -151,7 +151,7 @@ def _membership(journal: HostedJournal) -> dict[str, Any]:
         return {}
     return {
         "Membership": record.as_json(),
-        "SiteFileOutdated": journal.configured != set(record.members),
+        "SiteFileOutdated": journal.store.configured != set(record.members),
     }
 
 

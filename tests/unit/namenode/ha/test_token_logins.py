@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from hdfsd.base.errors import InvalidToken, RetriableError, StandbyError
-from hdfsd.namenode.edits.committer import CONFIRMED_MS
+from hdfsd.config.settings.locks import CONFIRMED_MS
 from hdfsd.namenode.ha.token_logins import verify_token
 from hdfsd.security.sasl import TokenOwner
 from tests.support.fakes.small_namenode import LivingNameNode, on_virtual_time

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from copy import deepcopy
+from dataclasses import replace
 from errno import ENOSPC
 from unittest.mock import Mock
 
@@ -26,18 +27,33 @@ from tests.support.fakes.small_namenode import LivingNameNode, on_virtual_time
 
 OWN = Lineage((Timeline(1, 10, 1),), 1).with_decided(7)
 STALE = Lineage((Timeline(5, 50, 1),), 5).with_decided(20)
+DIGEST = 32 * "a"
 FIRST, SECOND = "/name/current", "/second/current"
 
 
-@pytest.mark.parametrize(("txid", "loaded"), [(7, OWN), (4, OWN.up_to(4)), (8, UNKNOWN)])
-def test_a_start_takes_only_the_lineage_of_its_image(txid: TxId, loaded: Lineage) -> None:
+@pytest.mark.parametrize(
+    ("txid", "named", "loaded"),
+    [
+        (7, DIGEST, OWN),
+        (4, DIGEST, OWN.up_to(4)),
+        (8, DIGEST, UNKNOWN),
+        pytest.param(7, 32 * "b", UNKNOWN, id="Hadoop has replaced the image"),
+        pytest.param(7, "", OWN, id="0.7.0 at its image"),
+        pytest.param(4, "", UNKNOWN, id="0.7.0 beyond the image"),
+    ],
+)
+def test_a_start_takes_only_the_lineage_of_its_image(
+    txid: TxId, named: str, loaded: Lineage
+) -> None:
     async def story(made: LivingNameNode) -> None:
-        disk = made.ports.disk
-        await disk.write_atomic(f"{FIRST}/{files.image_name(txid)}", b"")
-        await store_lineage(disk, FIRST, OWN)
+        disk, image = made.ports.disk, files.image_name(txid)
+        stored = replace(OWN, images=(named,) if named else ())
+        await disk.write_atomic(f"{FIRST}/{image}", b"")
+        await disk.write_atomic(f"{FIRST}/{image}.md5", files.md5_line(DIGEST, image).encode())
+        await store_lineage(disk, FIRST, stored)
         await store_lineage(disk, SECOND, STALE)
         assert await load_lineage(disk, ["/absent", "/second", "/name"], txid) == loaded
-        assert read_lineage(disk, FIRST) == OWN.up_to(txid)
+        assert read_lineage(disk, FIRST) == (stored.up_to(txid) if loaded else stored)
 
     on_virtual_time(story, dfs__namenode__name__dir="/name,/second")
 
@@ -67,7 +83,7 @@ def test_the_lineage_precedes_the_image_in_a_restored_directory_too(
         async def watched(source: str, target: str) -> None:
             current, _, name = target.rpartition("/")
             if files.parse_image(name):
-                found[current] = read_lineage(disk, current)
+                found[current] = replace(read_lineage(disk, current), images=())
             await rename(source, target)
 
         monkeypatch.setattr(disk, "rename", watched)

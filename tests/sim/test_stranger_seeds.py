@@ -1,0 +1,48 @@
+"""The world with strangers at a cluster's addresses, and the planted bugs that it finds."""
+
+from __future__ import annotations
+
+import pytest
+
+from hdfsd.journal import service
+from hdfsd.namenode.services import ha
+from hdfsd.quorum import eras, strangers
+from hdfsd.sim.stranger_seeds import run_seed
+from tests.sim.bug_search import FindBug
+from tests.sim.planted import Plant
+from tests.soak.seeds import soak_after
+
+pytestmark = pytest.mark.sim
+
+
+def believe_every_journalnode(patch: pytest.MonkeyPatch) -> None:
+    async def admit(*_: object) -> None:
+        pass
+
+    patch.setattr(strangers.StrangerCheck, "__call__", admit)
+
+
+def let_a_moved_journal_fit_any_era(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(service, "reported_era", eras.era_at)
+
+
+def obey_requests_of_another_cluster(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(ha, "require_intended", lambda *_: None)
+
+
+@pytest.mark.parametrize("seed", soak_after(range(6), 0))
+def test_a_seed_passes(seed: int) -> None:
+    assert not run_seed(seed).failure
+
+
+@pytest.mark.parametrize(
+    ("plant", "found"),
+    [
+        (believe_every_journalnode, "Q11|liveness: a write succeeds while xj"),
+        (let_a_moved_journal_fit_any_era, "liveness: a write succeeds"),
+        (obey_requests_of_another_cluster, "Q11"),
+    ],
+    ids=lambda value: getattr(value, "__name__", ""),
+)
+def test_a_planted_bug_is_found(find_bug: FindBug, plant: Plant, found: str) -> None:
+    find_bug(plant, run_seed, range(60), found)
