@@ -22,7 +22,7 @@ decide by the Java class in `exceptionClassName`, and need no stack trace.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import ClassVar
 
@@ -423,6 +423,15 @@ class NotBuilt(HdfsdError):
 class ConfigError(HdfsdError):
     """The configuration can't be used as it is. The message names the key and what to write
     instead."""
+
+
+class RefusedKeytab(ConfigError):
+    """The KDC has refused the key with which a process wants to start."""
+
+    def __init__(self, message: str, try_again: Callable[[], object]) -> None:
+        super().__init__(message)
+        self.try_again = try_again
+        """A function that logs in by the rule of `base.refusals`, or raises HdfsdError."""
 
 
 class UsageError(ConfigError):

@@ -13,8 +13,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from hdfsd.base.command_syntax import CONFIG, HELP, SETTING, Argument, Option, Source, Syntax
-from hdfsd.base.java_options import daemon_options
-from hdfsd.cli.main import DAEMONS
+from hdfsd.base.java_options import COMMAND_VARIABLE, DAEMONS
 from hdfsd.config.checks.unusable_values import without_unusable_values
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import SharedDirectory
@@ -59,8 +58,7 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument("daemon", choices=sorted(DAEMONS))
     generic = generic_options(arguments, anywhere=True)
     options = parser.parse_args(generic.rest)
-    if given := daemon_options(os.environ, options.daemon):
-        os.environ["HADOOP_OPTS"] = given
+    os.environ[COMMAND_VARIABLE] = options.daemon
     is_kms = options.daemon == "kms"
     conf = read_configuration(
         generic.directory or (os.environ.get("KMS_CONFIG") if is_kms else None),

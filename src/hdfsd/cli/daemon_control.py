@@ -5,7 +5,6 @@ File names, variables and exit codes are those of Hadoop's hadoop-functions.sh.
 
 from __future__ import annotations
 
-import codecs
 import fcntl
 import os
 import select
@@ -18,8 +17,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.base.java_options import protections_in
 from hdfsd.cli.shell_options import ShellOptions
+from hdfsd.cli.site_scripts import added_protections, script_variables
 from hdfsd.io.java_properties import system_user
 from hdfsd.io.process.background_start import STARTED_DESCRIPTOR
 from hdfsd.io.process.logs import ROLLING_APPENDER
@@ -34,15 +33,13 @@ SURVIVES_S = 1
 KILLED_S = 10
 OUTPUTS_KEPT = 5
 PID_BYTES_MAX = 32
-JAVA_OPTIONS = ("_OPTS", "JAVA_OPTIONS", "JAVA_TOOL_OPTIONS")
-"""The endings of the variables that have Java properties."""
 
 
 def control(options: ShellOptions) -> int:
     """Starts, stops or checks the daemon that `options.rest` names. Raises ConfigError or
     OSError."""
     command = options.rest[0]
-    environment = _environment(options.directory or os.environ.get("HADOOP_CONF_DIR"))
+    environment = _environment(options.directory or os.environ.get("HADOOP_CONF_DIR"), command)
     name = f"hadoop-{environment['HADOOP_IDENT_STRING']}-{command}"
     pid_file = Path(environment.get("HADOOP_PID_DIR") or "/tmp", f"{name}.pid")
     if options.daemon_mode == "start":
@@ -55,59 +52,17 @@ def control(options: ShellOptions) -> int:
     return _stop(command, pid_file, _number(environment, "HADOOP_STOP_TIMEOUT", 5))
 
 
-def _environment(conf_dir: str | None) -> dict[str, str]:
+def _environment(conf_dir: str | None, command: str) -> dict[str, str]:
     """Returns the daemon's environment, with the defaults of Hadoop's scripts."""
-    found = dict(os.environ)
-    try:
-        variables = script_variables(conf_dir)
-    except PermissionError as error:  # Hadoop's scripts go on without the file too.
-        print(f"hdfsd: {error.filename}: {error.strerror}", file=sys.stderr)
-        variables = {}
-    for name, value in variables.items():
-        if name.startswith("HADOOP_"):
-            found[name] = value
-        elif value != found.get(name):
-            # The script's other properties were written for Java, and could move directories.
-            found[name] = f"{found.get(name, '')} {protections_in(value)}".strip()
+    variables = script_variables(conf_dir, command)
+    whole = {name: value for name, value in variables.items() if name.startswith("HADOOP_")}
+    others = {name: value for name, value in variables.items() if name not in whole}
+    found = os.environ | whole | added_protections(others, command)
     defaults = {
         "HADOOP_IDENT_STRING": system_user(),
         "HADOOP_LOG_DIR": os.path.join(found.get("HADOOP_HOME") or sys.prefix, "logs"),
     }
     return found | {name: value for name, value in defaults.items() if not found.get(name)}
-
-
-def script_variables(conf_dir: str | None) -> dict[str, str]:
-    """Returns the variables of the directory's hadoop-env.sh, if it has one. Raises ConfigError if
-    the script ends the shell, and OSError if it can't be run."""
-    if conf_dir and Path(conf_dir, "hadoop-env.sh").is_file():
-        return _variables_of(Path(conf_dir, "hadoop-env.sh").absolute())
-    return {}
-
-
-def _variables_of(script: Path) -> dict[str, str]:
-    """Runs hadoop-env.sh, where sites set the directories of pid files and logs. Bash does not
-    understand CRLF line ends or a byte order mark. A script with either is cleaned and passed on
-    standard input, unless it needs its own path through `BASH_SOURCE`."""
-    content = script.read_bytes()
-    plain = content.removeprefix(codecs.BOM_UTF8).replace(b"\r\n", b"\n")
-    runs_in_place = plain == content or b"BASH_SOURCE" in content
-    source, given = (script, b"") if runs_in_place else ("/dev/stdin", plain)
-    done = subprocess.run(
-        ["bash", "-c", 'set -a; . "$1" >&2; exec /usr/bin/env -0', "hdfsd", source],
-        env=os.environ | {"HADOOP_CONF_DIR": str(script.parent)},
-        input=given,
-        stdout=subprocess.PIPE,
-        check=False,
-    )
-    if not done.stdout:
-        raise ConfigError(f"{script} ended the shell, with exit code {done.returncode}")
-    pairs = (os.fsdecode(line).partition("=") for line in done.stdout.split(b"\0"))
-    # The files that the script includes may have such line ends too.
-    return {
-        name: value.replace("\r", "")
-        for name, _, value in pairs
-        if name.startswith("HADOOP_") or name.endswith(JAVA_OPTIONS)
-    }
 
 
 def _number(environment: Mapping[str, str], name: str, default: int) -> int:

@@ -16,8 +16,8 @@ from typing import NoReturn
 
 from hdfsd import __version__
 from hdfsd.base.command_syntax import CONFIG, HELP, SETTING
-from hdfsd.base.errors import ConfigError, HdfsdError, InvariantBroken
-from hdfsd.base.java_options import daemon_options
+from hdfsd.base.errors import ConfigError, HdfsdError, InvariantBroken, RefusedKeytab
+from hdfsd.base.java_options import COMMAND_VARIABLE, DAEMONS, MOVING_TOOLS
 from hdfsd.cli.common.standard_output import ignore_output_errors, output_error
 from hdfsd.cli.overview import meanings, overview
 from hdfsd.cli.shell_options import DAEMON, LOG_LEVEL, ShellOptions, shell_options
@@ -99,14 +99,11 @@ COMMANDS: dict[str, tuple[str, str]] = {
 GARBAGE_MIN = 100_000
 """The number of new objects after which a short command first collects garbage."""
 FULL = (ENOSPC, EDQUOT)
-DAEMONS = frozenset(
-    ("namenode", "journalnode", "datanode", "zkfc", "secondarynamenode", "httpfs", "kms", "tickler")
-)
-"""The commands that are daemons. They log at level INFO; tools log only warnings and errors."""
+READING_SCRIPTS = DAEMONS | {"prepare", "doctor", "ok-to-stop", "journal"}
+"""The commands that take protections from the site's scripts, because they may be daemons or
+connect to ZooKeeper."""
 LONG_OUTPUT = frozenset(("cluster", "sim", "journal", "oev", "oiv"))
 """The tools that end when their output can't be written. The others continue, as Hadoop's do."""
-MOVING_TOOLS = frozenset(("balancer", "mover", "sps"))
-"""The tools that may run for days, also in the background."""
 LONG_RUNNING = DAEMONS | MOVING_TOOLS | (LONG_OUTPUT - {"cluster"}) | {"backup", "mirror", "mount"}
 """The commands that collect garbage and exit in the usual way. The others skip both to save
 time."""
@@ -147,9 +144,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if options.log_level is not None:
         # The daemons that `hdfsd cluster` starts inherit the level too.
         os.environ["HADOOP_ROOT_LOGGER"] = options.log_level
-    if command in DAEMONS and (given := daemon_options(os.environ, command)):
-        # Hadoop's scripts do the same, so sites name krb5.conf in any of these variables.
-        os.environ["HADOOP_OPTS"] = given
+    os.environ[COMMAND_VARIABLE] = command
+    if command in READING_SCRIPTS and not _read_scripts(command, [*front, *words]):
+        return 1
     if command in DAEMONS:
         # numpy would start a thread on each core for linear algebra, which no daemon uses.
         os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
@@ -161,6 +158,26 @@ def main(arguments: Sequence[str] | None = None) -> int:
         gc.set_threshold(GARBAGE_MIN)
         _end(run(command, [*front, *words]))
     return run(command, [*front, *words])
+
+
+def _read_scripts(command: str, arguments: Sequence[str]) -> bool:
+    """Adopts the protections of the site's scripts. Returns False after it has printed an error."""
+    from hdfsd.cli.site_scripts import adopt_protections
+    from hdfsd.io.process.background_start import STARTED_DESCRIPTOR
+    from hdfsd.io.site import generic_options
+
+    if STARTED_DESCRIPTOR in os.environ:  # `--daemon start` has run the scripts.
+        return True
+    try:
+        directory = generic_options(arguments, anywhere=True, warn=False).directory
+    except HdfsdError:
+        return True  # The command reports this itself.
+    try:
+        adopt_protections(directory or os.environ.get("HADOOP_CONF_DIR"), command)
+    except ConfigError as error:
+        print(f"hdfsd {command}: {error}", file=sys.stderr)
+        return False
+    return True
 
 
 def _advice_for_unknown(word: str) -> str:
@@ -234,6 +251,8 @@ def run(command: str, arguments: Sequence[str]) -> int:
         command_main: Main = module.main
         if command in ("dfs", "fs"):
             command_main = partial(module.main, with_notice=True)
+        elif command in DAEMONS:
+            command_main = partial(_supervised, module.main)
         elif _needs_cluster(command, arguments):
             from hdfsd.cli.common.missing_configuration import report_missing_cluster
 
@@ -263,6 +282,18 @@ def run(command: str, arguments: Sequence[str]) -> int:
         return 1
     except KeyboardInterrupt:
         return 130
+
+
+def _supervised(daemon: Main, arguments: Sequence[str]) -> int:
+    """Runs a daemon. Under a service manager, it does not end while its keytab is refused."""
+    from hdfsd.daemons.service_manager import ServiceManager
+
+    manager = ServiceManager(dict(os.environ))
+    try:
+        return daemon(arguments)
+    except RefusedKeytab as refusal:
+        manager.await_keytab(refusal)
+        raise
 
 
 def _needs_cluster(command: str, arguments: Sequence[str]) -> bool:

@@ -19,7 +19,8 @@ from typing import Any, TypeVar
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
-from hdfsd.base.java_options import options_of, properties_in, variables_of
+from hdfsd.base.java_options import properties_of as java_properties_of
+from hdfsd.base.java_options import variables_of
 from hdfsd.base.units import parse_duration_ms, parse_size_bytes
 from hdfsd.config.keys import (
     DEFAULTS,
@@ -236,12 +237,12 @@ class Configuration:
         return _READERS[KEYS[key].type](self, key)
 
     def java_property(self, name: str) -> str | None:
-        """Returns a system property that HADOOP_OPTS would give a Java process."""
+        """Returns a system property that this process would have in Java."""
         return self._properties.get(name)
 
     def java_options(self, daemon: str) -> dict[str, str]:
         """Returns the properties that the environment gives a daemon such as `zkfc`."""
-        return properties_in(options_of(self._environment, variables_of(daemon)))
+        return java_properties_of(self._environment, variables_of(daemon))
 
     def with_environment(self, variables: Mapping[str, str]) -> Configuration:
         """Returns a copy whose environment has these variables too."""

@@ -1,7 +1,7 @@
 """Adapter. Reports a daemon's state to systemd, in the protocol of sd_notify(3).
 
-All messages come from the event loop, so they end when the loop hangs. Without $NOTIFY_SOCKET
-nothing runs.
+A running daemon's messages come from the event loop, so they end when the loop hangs. Without
+$NOTIFY_SOCKET nothing runs.
 """
 
 from __future__ import annotations
@@ -10,10 +10,12 @@ import asyncio
 import logging
 import os
 import socket
+import time
 from collections.abc import Awaitable, Callable, Iterator, MutableMapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 
+from hdfsd.base.errors import ConfigError, HdfsdError, RefusedKeytab
 from hdfsd.daemons.readiness import Readiness
 
 log = logging.getLogger(__name__)
@@ -22,6 +24,7 @@ Probe = Callable[[], Awaitable[Readiness]]
 
 POLL_S = 0.2
 BEAT_S = 5.0
+KEYTAB_POLL_S = 2
 EXTENSION_US = 300_000_000
 """The time for which each message before readiness postpones the time-out of the start."""
 BLOCKED_US = 6 * 3_600_000_000
@@ -85,6 +88,21 @@ class ServiceManager:
         finally:
             if is_armed:
                 self._send(f"WATCHDOG_USEC={self._watchdog_us}")
+
+    def await_keytab(self, refusal: RefusedKeytab) -> None:
+        """Blocks until the daemon can log in, and then raises ConfigError. If the daemon ended at
+        once, the manager would restart it every few seconds, which would lock its account. Without
+        a manager, this returns at once."""
+        if not self._send(f"STATUS={' '.join(str(refusal).split())[:STATUS_CHARACTERS_MAX]}"):
+            return
+        log.error("waiting for a new keytab: %s", refusal)
+        while True:
+            self._send(f"EXTEND_TIMEOUT_USEC={EXTENSION_US}")
+            time.sleep(KEYTAB_POLL_S)
+            with suppress(HdfsdError):
+                refusal.try_again()
+                break
+        raise ConfigError("the keytab is accepted now, so the daemon ends to be restarted")
 
     def _send(self, message: str) -> bool:
         if not self._address:

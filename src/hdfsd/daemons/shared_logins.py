@@ -13,6 +13,7 @@ from dataclasses import replace
 from functools import partial
 
 from hdfsd.base.errors import LinkError, StorageError
+from hdfsd.base.java_options import variables_of
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.protection.security import KRB5_CONF_KEY, SecuritySettings
 from hdfsd.config.protection.tls import KeyFile
@@ -136,7 +137,7 @@ def _znodes(conf: Configuration, shared: SharedLogins, daemon: str) -> Znodes:
         log.warning(
             "whoever reaches ZooKeeper can forge tokens or cookies: set %s=sasl", shared.auth_key
         )
-        login, acl = login_for(os.environ, ("HADOOP_OPTS",), own), "world:anyone:cdrwa"
+        login, acl = login_for(os.environ, variables_of(daemon), own), "world:anyone:cdrwa"
     else:
         own = replace(own, kerberos=True, keytab=shared.keytab)
         service_login(own)

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.base.java_options import properties_in
+from hdfsd.base.java_options import Given
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import is_set
 
@@ -65,7 +65,7 @@ def _choices(conf: Configuration) -> Iterator[_Choice]:
 def _home(conf: Configuration) -> str:
     """Returns $HOME, unless it was inherited from another user or Java's property replaces it."""
     home = os.environ.get("HOME", "")
-    is_replaced = "user.home" in properties_in(os.environ.get("HADOOP_OPTS", ""))
+    is_replaced = isinstance(conf.java_property("user.home"), Given)
     if is_replaced or not os.path.isabs(home) or _owner(home) != os.geteuid():
         return conf.java_property("user.home") or "/"
     return home

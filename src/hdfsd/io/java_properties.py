@@ -6,7 +6,15 @@ import os
 import pwd
 from collections.abc import Mapping
 
-from hdfsd.base.java_options import properties_in
+from hdfsd.base.errors import ConfigError
+from hdfsd.base.java_options import (
+    COMMAND_VARIABLE,
+    has_options,
+    own_properties,
+    variables_of,
+    with_files,
+)
+from hdfsd.io.small_files import read_small
 
 _ARCHITECTURES = {"x86_64": "amd64"}
 """Java's names of the architectures that the kernel names differently."""
@@ -21,8 +29,8 @@ def system_user() -> str:
 
 
 def java_properties(environment: Mapping[str, str]) -> dict[str, str]:
-    """Returns the properties set by Java itself, by Hadoop's start scripts, and by `-D` in
-    $HADOOP_OPTS."""
+    """Returns the properties set by Java itself, by Hadoop's start scripts, and by `-D` in the
+    variables of the running command. Raises ConfigError."""
     system = os.uname()
     home = environment.get("HADOOP_HOME")
     found = {
@@ -40,8 +48,27 @@ def java_properties(environment: Mapping[str, str]) -> dict[str, str]:
         "hadoop.log.dir": environment.get("HADOOP_LOG_DIR", home and f"{home}/logs"),
         "hadoop.id.str": environment.get("HADOOP_IDENT_STRING", environment.get("USER")),
     }
-    given = properties_in(environment.get("HADOOP_OPTS", ""))
+    given = own_properties(with_option_files(environment))
     return {name: value for name, value in found.items() if value} | given
+
+
+def with_option_files(environment: Mapping[str, str]) -> Mapping[str, str]:
+    """Returns the environment with the content of the files of options that Java would read.
+    Raises ConfigError if the running command needs a file that can't be read."""
+    needed = variables_of(environment.get(COMMAND_VARIABLE, ""))
+    changed = {}
+    for name in filter(has_options, environment):
+        try:
+            text = with_files(name, environment[name], lambda path: os.fsdecode(read_small(path)))
+        except OSError as error:
+            if name in needed:
+                raise ConfigError(
+                    f"{name}: can't read {error.filename}: {error.strerror}"
+                ) from None
+        else:
+            if text != environment[name]:
+                changed[name] = text
+    return {**environment, **changed} if changed else environment
 
 
 def _home(environment: Mapping[str, str]) -> str | None:

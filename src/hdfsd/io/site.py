@@ -29,7 +29,7 @@ from hdfsd.config.nameservices import WILDCARDS
 from hdfsd.io import resolver
 from hdfsd.io.default_directories import lasting_defaults
 from hdfsd.io.java_addresses import LOOK_UPS_AT_ONCE
-from hdfsd.io.java_properties import java_properties, system_user
+from hdfsd.io.java_properties import java_properties, system_user, with_option_files
 from hdfsd.io.site_variables import site_variables, unused_variables
 from hdfsd.io.small_files import read_small
 from hdfsd.security.proxy_users import PREFIX, ProxyUser, proxy_users
@@ -191,7 +191,7 @@ def _parsed(
     return Configuration.parse(
         texts,
         overrides,
-        environment=os.environ,
+        environment=with_option_files(os.environ),
         properties=java_properties(os.environ),
         find=partial(_included, directory),
         directory=directory,

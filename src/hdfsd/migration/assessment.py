@@ -5,16 +5,15 @@ The refusals of settings come from the checks that the daemons run at their star
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.base.java_options import properties_in
 from hdfsd.config.checks.review import Daemon, review
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import is_set, uses_kerberos
-from hdfsd.config.keys import DEFAULTS, KEYS, Effect
-from hdfsd.config.protection.java_protections import effects_of, zookeeper_tls
+from hdfsd.config.keys import DEFAULTS, KEYS
+from hdfsd.config.protection.java_protections import zookeeper_tls
 from hdfsd.doctor import failover_rules, settings_rules
 from hdfsd.doctor.collector import members
 from hdfsd.doctor.description import Cluster
@@ -76,17 +75,6 @@ def different_settings(conf: Configuration, services: Sequence[Nameservice]) -> 
             " world:anyone:rwcda and restart hdfsd's before you take the way out"
         )
     return list(dict.fromkeys(texts))
-
-
-def properties_in_script(conf: Configuration, variables: Mapping[str, str]) -> Iterator[str]:
-    """Yields a warning if the `variables` of hadoop-env.sh have protections that hdfsd obeys."""
-    in_script = {name for text in variables.values() for name in properties_in(text)}
-    effects = (one for daemon in _DAEMONS for one in effects_of(conf.java_options(daemon)))
-    if names := sorted({name for name, effect in effects if effect is Effect.OBEYED} & in_script):
-        yield (
-            f"hadoop-env.sh sets the Java properties {', '.join(names)}. Only `hdfsd --daemon"
-            " start` reads that file: give other daemons and commands the same variables"
-        )
 
 
 def _why_ignored(text: str) -> str:

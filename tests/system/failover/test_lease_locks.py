@@ -13,6 +13,7 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 
+from hdfsd.base.errors import StorageError
 from hdfsd.config.settings.locks import lease_settings
 from hdfsd.io.locks.lease_stores import store_of
 from hdfsd.io.locks.zookeeper import ZooKeeperCoordination
@@ -121,9 +122,12 @@ def test_etcd_with_tls_and_a_user(processes: Processes, tmp_path: Path) -> None:
             before = await store.read()
             for words in ("delete hdfs", "add hdfs:renewed", "grant-role hdfs election"):
                 etcd.control("--user=root:root", "user", *words.split())
-            (tmp_path / "password").write_text("renewed\n")
             processes.kill("etcd0")
             await asyncio.to_thread(etcd.start)
+            for said in ("hdfsd.ha.etcd.password$", "repeated only rarely"):
+                with pytest.raises(StorageError, match=said):
+                    await store.read()
+            (tmp_path / "password").write_text("renewed\n")
             held = await store.swap(before, Record("stamp", Holder("a", b"a", None)), 60_000)
             assert held is not None
             assert await store.renew(held) == held

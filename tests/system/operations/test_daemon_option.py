@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.cli.main import DAEMONS
+from hdfsd.base.java_options import DAEMONS
 from hdfsd.minicluster.processes import ProcessId, is_listening
 from tests.support.real.commands import run_hdfsd
 from tests.support.real.ports import cluster_ports

@@ -87,14 +87,14 @@ def test_a_refusal_is_the_daemons_own(tmp_path: Path, daemon: str, keys: dict[st
     assert refusal in started.stderr.decode()
 
 
-def test_java_properties_in_hadoop_env_are_read(tmp_path: Path) -> None:
+def test_java_properties_in_the_sites_scripts_are_read(tmp_path: Path) -> None:
     conf = site(tmp_path)
     options = "-Dzookeeper.client.secure=true -Dzookeeper.ssl.crl=true"
-    Path(conf, "hadoop-env.sh").write_text(f'export HDFS_ZKFC_OPTS="{options}"\n')
+    Path(conf, "hdfs-env.sh").write_text(f'export HDFS_ZKFC_OPTS="{options}"\n')
     code, report = report_of(conf, "--no-rehearsal")
     assert code == 2
     assert "zookeeper.ssl.crl is not implemented" in report["refused"][0]
-    assert "sets the Java properties zookeeper.client.secure." in report["different"][0]
+    assert "Remove it in HDFS_ZKFC_OPTS" in report["refused"][0]
 
 
 def test_a_failing_hadoop_env_prevents_no_other_check(tmp_path: Path) -> None:

@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
+import ldap3
 import pytest
 
 from hdfsd.base.errors import AuthorizationFailed, ConfigError
@@ -196,6 +197,46 @@ def test_a_new_password_needs_no_restart(ldap: Directory, tmp_path: Path) -> Non
         asyncio.run(groups.of("alice"))
     file.write_text(READER_PASSWORD)
     wait_for("the new password", lambda: finds_alice(groups))
+
+
+def test_a_refused_password_is_sent_once(
+    ldap: Directory, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    binds, bind = [], ldap3.Connection.bind
+
+    def counted(connection: ldap3.Connection, **options: bool) -> object:
+        binds.append(connection.password)
+        return bind(connection, **options)
+
+    monkeypatch.setattr(ldap3.Connection, "bind", counted)
+    (file := tmp_path / "password").write_text("former")
+    keys = ldap.group_keys({".ldap.bind.password": "", ".ldap.bind.password.file": str(file)})
+    groups = uncached_groups(Configuration.parse([], keys))
+
+    async def look_up() -> list[object]:
+        users = (f"user{number}" for number in range(20))
+        return [*await asyncio.gather(*map(groups.of, users), return_exceptions=True)]
+
+    assert all("invalidCredentials" in str(found) for found in asyncio.run(look_up()))
+    assert binds == [b"former"]
+
+
+def test_javas_key_store_has_the_clients_certificate(
+    need_program: Callable[[str, str], str], tmp_path: Path
+) -> None:
+    with running_directory(need_program("slapd", "slapd"), tmp_path, needs_certificate=True) as own:
+
+        def works(keystore: str) -> bool:
+            options = {
+                "javax.net.ssl.trustStore": str(tmp_path / "authority.pem"),
+                "javax.net.ssl.keyStore": str(tmp_path / keystore),
+                "javax.net.ssl.keyStorePassword": "client",
+            }
+            keys = own.group_keys({".ldap.url": own.tls_url})
+            return finds_alice(uncached_groups(Configuration.parse([], keys, properties=options)))
+
+        assert works("client.p12")
+        assert not works("missing.p12")
 
 
 def test_a_new_trust_store_needs_no_restart(ldap: Directory, tmp_path: Path) -> None:

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import os
+import socket
 import subprocess
 import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
@@ -20,6 +22,7 @@ from hdfsd.io.security import kept_tickets, tickets
 from hdfsd.io.security.login import RealLogin
 from hdfsd.minicluster.realm import NAME, Realm, program
 from tests.support.real.kdc import login_as
+from tests.support.real.processes import Processes
 from tests.support.real.unreliable_port import UnreliablePort
 from tests.support.waiting import until, wait_for
 
@@ -164,6 +167,78 @@ def test_the_right_key_serves_under_any_number_but_only_for_its_principal(
         peer_at(server("ad/localhost", "first"), alice)
     with pytest.raises(KerberosFailed):
         right.accept().step(alice.initiate_now(JN)[1])
+
+
+def guarded(realm: Realm, name: str, life: str = "1 day") -> Callable[[], int]:
+    """Adds a user, and returns a function that counts the logins that the KDC has refused."""
+    realm.add(name)
+    realm.administer(f'modprinc +requires_preauth -maxlife "{life}" {name}')
+    return lambda: int(realm.administer(f"getprinc {name}").split("attempts: ")[1].split()[0])
+
+
+def new_keytab(realm: Realm, name: str, directory: Path) -> Callable[[], object]:
+    """Changes a user's key, and returns a function that delivers the keytab."""
+    realm.administer(f'ktadd -k "{directory}/new.keytab" {name}')
+    return lambda: realm.keytab(name).write_bytes((directory / "new.keytab").read_bytes())
+
+
+def logs_in(login: RealLogin) -> bool:
+    with suppress(KerberosFailed):
+        return bool(login.initiate_now(NN))
+    return False
+
+
+@pytest.mark.parametrize("name", ["own", "of_library"])
+def test_a_refused_keytab_is_sent_once_until_it_changes(
+    realm: Realm, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str
+) -> None:
+    failures = guarded(realm, name, "4 seconds")
+    settings: dict[str, object] = {}
+    if name == "of_library":
+        monkeypatch.setenv("KRB5_CLIENT_KTNAME", str(realm.keytab(name)))
+        settings = {"keytab": None, "ticket_cache": f"FILE:{tmp_path}/cache"}
+    logins = [login_as(realm, name, **settings) for _ in range(2)]
+    assert all(map(logs_in, logins))
+    deliver = new_keytab(realm, name, tmp_path)
+    wait_for("the end of the tickets", lambda: not any(map(logs_in, logins)))
+    with pytest.raises(KerberosFailed, match=r"the key version .* repeated only rarely"):
+        logins[0].initiate_now(NN)
+    assert failures() == 1
+    deliver()
+    assert all(map(logs_in, logins))
+
+
+def test_a_daemon_of_a_service_manager_waits_for_its_keytab(
+    realm: Realm, tmp_path: Path, processes: Processes
+) -> None:
+    failures, deliver = guarded(realm, "late"), new_keytab(realm, "late", tmp_path)
+    keys = {
+        "hadoop.security.authentication": "kerberos",
+        "dfs.journalnode.edits.dir": tmp_path / "edits",
+        "dfs.journalnode.keytab.file": realm.keytab("late"),
+        "dfs.journalnode.kerberos.principal": "late",
+        "dfs.namenode.kerberos.principal": "late",
+    }
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        manager.bind(f"\0{tmp_path.name}-{os.getpid()}")
+        manager.settimeout(60)
+        daemon = processes.start(
+            "jn",
+            [
+                sys.executable,
+                "-m",
+                "hdfsd",
+                "journalnode",
+                *(f"-D{k}={v}" for k, v in keys.items()),
+            ],
+            env=realm.environment | {"NOTIFY_SOCKET": f"@{tmp_path.name}-{os.getpid()}"},
+        )
+        while b"the key version in the keytab differs" not in manager.recv(4096):
+            pass
+        assert all(manager.recv(4096).startswith(b"EXTEND_TIMEOUT") for _ in range(2))
+        assert failures() == 1
+        deliver()
+        assert (daemon.wait(), failures()) == (1, 0)
 
 
 FIRST_USE_BY_TWO_THREADS = """

@@ -32,7 +32,7 @@ from hdfsd.ports.coordination import Coordination, SessionState
 from hdfsd.ports.znode_acl import parse_acl
 from hdfsd.ports.znodes import Create, Znodes
 from hdfsd.security.tokens.znode_formats import CookieSecrets, write_secrets
-from hdfsd.security.zookeeper_login import DIGEST_MODULE, JAAS_PROPERTY, KERBEROS_MODULE
+from hdfsd.security.zookeeper_login import DIGEST_MODULE, JAAS_PROPERTY, KERBEROS_MODULE, Password
 from tests.support.certificates import authority, issue
 from tests.support.real.kdc import login_as
 from tests.support.real.kms import Kms, kerberos_site
@@ -458,6 +458,18 @@ def test_only_a_required_login_needs_sasl_in_the_server(
     take_lock(site(zookeeper.port, realm))
     with pytest.raises(StorageError, match=r"the server has no SASL|the KDC does not know"):
         take_lock(site(zookeeper.port, realm) | ONLY_NN)
+
+
+def test_a_server_gets_a_refused_password_again_only_after_a_change() -> None:
+    in_file = Password("nn", "former")
+    login = ZooKeeperLogin(in_file, {}, is_required=True, read_again=lambda: in_file)
+    login.has_worked = True
+    login.record_answer(("one", 1), "refused")
+    login.check_password(("other", 1))
+    with pytest.raises(ConnectFailed, match="repeated only rarely"):
+        login.check_password(("one", 1))
+    in_file = Password("nn", "new")
+    login.check_password(("one", 1))
 
 
 def test_a_server_with_passwords(

@@ -14,8 +14,9 @@ import pytest
 from hdfsd import __version__
 from hdfsd.base.command_syntax import Syntax
 from hdfsd.base.errors import ConfigError, InvariantBroken
+from hdfsd.base.java_options import DAEMONS
 from hdfsd.cli import main as cli
-from hdfsd.cli.main import COMMANDS, DAEMONS, main
+from hdfsd.cli.main import COMMANDS, main
 
 
 @pytest.fixture

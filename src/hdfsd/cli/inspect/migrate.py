@@ -6,7 +6,6 @@ It reads the site files, rehearses the start of a NameNode, and changes nothing.
 from __future__ import annotations
 
 import json
-import os
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -21,8 +20,8 @@ from hdfsd.base.command_syntax import HELP
 from hdfsd.base.errors import ConfigError, CorruptData, HdfsdError, NotBuilt, UsageError
 from hdfsd.cli.common.local_files import check_digest, images_in, mapped
 from hdfsd.cli.common.valued_options import size_of_option
-from hdfsd.cli.daemon_control import JAVA_OPTIONS, script_variables
 from hdfsd.cli.inspect.command_lines import MIGRATE
+from hdfsd.cli.site_scripts import added_protections, script_variables
 from hdfsd.config.checks.unusable_values import without_unusable_values
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import directories
@@ -106,8 +105,7 @@ def examine(
     """Examines the cluster. The rehearsal takes at most `limit_bytes`, and 0 leaves it out. Raises
     HdfsdError or OSError if there is nothing to examine."""
     report = Report()
-    options = _options_in_script(conf, report)
-    conf = conf.with_environment(options)
+    conf = conf.with_environment(_options_in_scripts(conf, report))
     report.refused = assessment.refused_settings(conf)
     try:
         report.services = own_nameservices(conf, listed_nodes)
@@ -117,7 +115,6 @@ def examine(
             return report  # The refusals include this error.
         raise
     report.different = assessment.different_settings(conf, report.services)
-    report.different += assessment.properties_in_script(conf, options)
     if own_image is None:
         report.not_checked.append("key stores, racks, lists of hosts and hadoop-policy.xml")
     elif not report.refused:
@@ -143,19 +140,14 @@ def examine(
     return report
 
 
-def _options_in_script(conf: Configuration, report: Report) -> dict[str, str]:
-    """Returns the variables with Java's options that hadoop-env.sh sets. The script may fail on a
+def _options_in_scripts(conf: Configuration, report: Report) -> dict[str, str]:
+    """Returns the variables with Java's options that the site's scripts set. A script may fail on a
     machine without Java, which must not prevent the other checks."""
     try:
-        variables = script_variables(conf.directory)
+        return added_protections(script_variables(conf.directory, "namenode"), "namenode")
     except (ConfigError, OSError) as error:
-        report.not_checked.append(f"the Java properties in hadoop-env.sh: {error}")
+        report.not_checked.append(f"the Java properties in the site's scripts: {error}")
         return {}
-    return {
-        name: text
-        for name, text in variables.items()
-        if name.endswith(JAVA_OPTIONS) and text != os.environ.get(name)
-    }
 
 
 def _compare_versions(conf: Configuration, report: Report, image: Survey) -> None:

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from types import MappingProxyType
 
+from hdfsd.base.java_options import origin
 from hdfsd.config.configuration import Configuration, SetProperty
 from hdfsd.config.fields import ACCEPTED_KEY, is_accepted, unprotected, uses_kerberos
 from hdfsd.config.http.http_authentication import ANONYMOUS_KEYS, FILTERS
@@ -254,8 +255,8 @@ def review(conf: Configuration, daemon: Daemon) -> Review:
             accepted.append(f"the Java property {name} ({risk})")
         elif effect is Effect.GUARD:
             refusals.append(
-                f"the Java property {name} is not implemented: {risk}. Remove it, or run"
-                f" without this protection: {ACCEPTED_KEY}={name}"
+                f"the Java property {name} is not implemented: {risk}. Remove it"
+                f"{origin(properties[name])}, or run without this protection: {ACCEPTED_KEY}={name}"
             )
     warnings = list(_replaced_numbers(conf))
     if accepted:

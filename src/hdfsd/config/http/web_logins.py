@@ -15,6 +15,7 @@ from hdfsd.config.fields import is_accepted, keyed_values, setting
 from hdfsd.config.protection.ldap import (
     LdapConnection,
     java_checks_host_name,
+    java_keystore,
     java_truststore,
     java_versions,
     servers_of,
@@ -72,6 +73,7 @@ class PasswordLogin:
             checks_host_name=(conf.get_bool(start_key) or java_checks_host_name(conf))
             and not conf.get_bool("hadoop.http.authentication.ldap.hostname.verification.disable"),
             truststore=java_truststore(conf),
+            keystore=java_keystore(conf),
             versions=java_versions(conf),
         )
         if connection.starts_tls and any(server.uses_tls for server in connection.servers):

@@ -19,6 +19,7 @@ from hdfsd.config.protection.ldap import (
     Password,
     Store,
     java_checks_host_name,
+    java_keystore,
     java_truststore,
     java_versions,
     servers_of,
@@ -159,6 +160,7 @@ class LdapGroupSettings:
         Raises ConfigError."""
         forces_tls = conf.value("hadoop.security.group.mapping.ldap.ssl")
         truststore = Store.of_key(conf, _TRUSTSTORE[0], _password(conf, prefix, *_TRUSTSTORE[1:]))
+        keystore = Store.of_key(conf, _KEYSTORE[0], _password(conf, prefix, *_KEYSTORE[1:]))
         connection = LdapConnection(
             servers=servers_of(
                 conf, "hadoop.security.group.mapping.ldap.url", forces_tls=forces_tls
@@ -167,7 +169,8 @@ class LdapGroupSettings:
             read_ms=conf.value("hadoop.security.group.mapping.ldap.read.timeout.ms"),
             checks_host_name=java_checks_host_name(conf),
             truststore=truststore or java_truststore(conf),
-            keystore=Store.of_key(conf, _KEYSTORE[0], _password(conf, prefix, *_KEYSTORE[1:])),
+            # With `ldap.ssl`, Hadoop makes its own TLS context, which ignores Java's key store.
+            keystore=keystore or (None if forces_tls else java_keystore(conf)),
             versions=java_versions(conf),
         )
         settings = cls(

@@ -11,11 +11,13 @@ from enum import Flag, auto
 from types import MappingProxyType
 
 from hdfsd.base.errors import ConfigError
+from hdfsd.base.java_options import origin
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.keys import Effect
 from hdfsd.config.protection.tls import (
     JAVA_CLIENT_VERSIONS,
     JAVA_HTTPS_VERSIONS,
+    JAVA_KEYSTORE,
     JAVA_SERVER_VERSIONS,
     JAVA_TRUSTSTORE,
     RELOAD_MS,
@@ -48,7 +50,11 @@ OBEYED = frozenset(
             for part in ("location", "password", "passwordPath", "type")
         ),
         *(f"{_SSL}{name}" for name in ("hostnameVerification", "protocol", "enabledProtocols")),
-        *(f"{JAVA_TRUSTSTORE}{part}" for part in ("", "Password", "Type")),
+        *(
+            f"{store}{part}"
+            for store in (JAVA_TRUSTSTORE, JAVA_KEYSTORE)
+            for part in ("", "Password", "Type")
+        ),
         "com.sun.jndi.ldap.object.disableEndpointIdentification",
         "java.security.auth.login.config",
         "java.security.krb5.conf",
@@ -169,12 +175,14 @@ def _zookeeper_versions(properties: Mapping[str, str]) -> tuple[str, ...]:
         if (listed := properties.get(name)) and listed != "TLS":
             if found := tuple(version for version in TLS_VERSIONS if version in listed):
                 return found
-            raise ConfigError(f"-D{name}={listed}: write {' or '.join(TLS_VERSIONS)}")
+            raise ConfigError(
+                f"-D{name}={listed}{origin(listed)}: write {' or '.join(TLS_VERSIONS)}"
+            )
     return java_versions(properties.get(JAVA_CLIENT_VERSIONS))
 
 
 def is_on(properties: Mapping[str, str], name: str, *, default: bool) -> bool:
     value = properties.get(name, str(default)).strip().lower()
     if value not in ("true", "false"):
-        raise ConfigError(f"-D{name}={value}: write true or false")
+        raise ConfigError(f"-D{name}={value}{origin(properties[name])}: write true or false")
     return value == "true"

@@ -54,6 +54,7 @@ class Store:
     key: str
     path: str
     password: Password
+    may_be_missing: bool = False
 
     @classmethod
     def of_key(cls, conf: Configuration, key: str, password: Password) -> Store | None:
@@ -101,7 +102,17 @@ def java_checks_host_name(conf: Configuration) -> bool:
 def java_truststore(conf: Configuration) -> Store | None:
     """Returns the store of `tls.java_truststore` in the form of LDAP's other stores."""
     file = tls.java_truststore(conf.java_property)
-    return None if file is None else Store(file.key, file.path, Password(clear_text=file.password))
+    if file is None:
+        return None
+    return Store(file.key, file.path, Password(clear_text=file.password), file.may_be_missing)
+
+
+def java_keystore(conf: Configuration) -> Store | None:
+    """Returns the store with the certificate that Java presents wherever no other one is named."""
+    path, password = (conf.java_property(tls.JAVA_KEYSTORE + part) for part in ("", "Password"))
+    if not path or path == tls.NO_STORE:
+        return None
+    return Store(tls.JAVA_KEYSTORE, path, Password(clear_text=password or ""))
 
 
 def java_versions(conf: Configuration) -> tuple[str, ...]:

@@ -7,7 +7,7 @@ of them (SSLFactory, DFSUtil.loadSslConfiguration, HttpServer2).
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
@@ -18,6 +18,9 @@ TLS_VERSIONS = ("TLSv1.2", "TLSv1.3")
 VERIFIERS = ("DEFAULT", "DEFAULT_AND_LOCALHOST", "STRICT", "STRICT_IE6", "ALLOW_ALL")
 PROTOCOLS_KEY = "hadoop.ssl.enabled.protocols"
 JAVA_TRUSTSTORE = "javax.net.ssl.trustStore"
+JAVA_KEYSTORE = "javax.net.ssl.keyStore"
+NO_STORE = "NONE"
+"""The path with which Java's properties name an empty store."""
 JAVA_CLIENT_VERSIONS = "jdk.tls.client.protocols"
 JAVA_HTTPS_VERSIONS = "https.protocols"
 JAVA_SERVER_VERSIONS = "jdk.tls.server.protocols"
@@ -38,6 +41,8 @@ class KeyFile:
     password: str
     key_password: str = ""
     """The password of the private key, if it differs from that of the file."""
+    may_be_missing: bool = field(default=False, compare=False)
+    """Whether the default authorities take the place of a trust store that can't be opened."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -150,9 +155,19 @@ class ClientTlsSettings:
 
 
 def java_truststore(java_property: Callable[[str], str | None]) -> KeyFile | None:
-    """Returns the store that a Java process trusts wherever no other one is named."""
-    path, password = map(java_property, (JAVA_TRUSTSTORE, f"{JAVA_TRUSTSTORE}Password"))
-    return KeyFile(JAVA_TRUSTSTORE, path, password or "") if path else None
+    """Returns the store that a Java process trusts wherever no other one is named. If that file
+    is missing, Java opens its own `cacerts`, but with the password, type and provider that the
+    properties give. So it trusts the default authorities only if these fit that file."""
+    path, password, kind, provider = (
+        java_property(f"{JAVA_TRUSTSTORE}{part}") or ""
+        for part in ("", "Password", "Type", "Provider")
+    )
+    fits = (
+        password in ("", "changeit")
+        and kind.upper() in ("", "JKS", "PKCS12")
+        and provider in ("", "SUN")
+    )
+    return KeyFile(JAVA_TRUSTSTORE, path, password, may_be_missing=fits) if path else None
 
 
 def java_versions(listed: str | None, versions: tuple[str, ...] = TLS_VERSIONS) -> tuple[str, ...]:

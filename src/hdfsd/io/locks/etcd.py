@@ -24,13 +24,15 @@ from hdfsd.config.settings.locks import ETCD_KEY, PASSWORD_KEY, USER_KEY
 from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.io.locks.file import BREADCRUMB_NAME, LOCK_NAME
 from hdfsd.io.locks.json_servers import Answer, JsonServers, expected_format
+from hdfsd.io.security import attempts
 from hdfsd.ports.lease_store import Holder, Record, Stored
 
 _STALE_TOKEN = ("invalid auth token", "revision of auth store is old")
 _AUTHENTICATE = "/v3/auth/authenticate"
+_WRONG_PASSWORD = "authentication failed"
 _NO_SPACE = "database space exceeded"
 _REMEDIES = {
-    "authentication failed": f"check {USER_KEY} and {PASSWORD_KEY}",
+    _WRONG_PASSWORD: f"check {USER_KEY} and {PASSWORD_KEY}",
     "user name is empty": f"set {USER_KEY} and {PASSWORD_KEY}",
     "authentication is not enabled": f"enable it in etcd, or remove {USER_KEY}",
     "permission denied": f"give {USER_KEY} a role that may read and write keys with this prefix",
@@ -57,7 +59,7 @@ class EtcdStore:
         self._directory = directory
         self._lock_key = _encoded(f"{directory}/{LOCK_NAME}".encode())
         self._record_key = _encoded(f"{directory}/{BREADCRUMB_NAME}".encode())
-        self._login = {"name": user, "password": password} if user else None
+        self._user, self._password = user, password
         self._headers: dict[str, str] = {}
 
     def __str__(self) -> str:
@@ -163,15 +165,34 @@ class EtcdStore:
         return self._accepted(answer)
 
     async def _call_with_token(self, method: str, body: object) -> Answer:
-        if self._login is not None and not self._headers:
-            login = await self._servers.request("POST", _AUTHENTICATE, self._login, {})
-            if not login.is_ok and self._read_password is not None:
-                with suppress(ConfigError):
-                    self._login["password"] = await in_daemon_thread(self._read_password)
-                login = await self._servers.request("POST", _AUTHENTICATE, self._login, {})
-            with expected_format(self._accepted(login)) as found:
-                self._headers = {"Authorization": str(found["token"])}
+        if self._user and not self._headers:
+            refused = self._password
+            try:
+                await self._log_in()
+            except StorageError:
+                if self._read_password is not None:
+                    with suppress(ConfigError):
+                        self._password = await in_daemon_thread(self._read_password)
+                if self._password == refused:
+                    raise
+                await self._log_in()
         return await self._servers.request("POST", f"/v3/{method}", body, self._headers)
+
+    async def _log_in(self) -> None:
+        """Gets a token, by the rule of `base.refusals`. Raises StorageError for a refusal."""
+        account, password = (frozenset(self.servers), self._user), self._password
+        attempts.check(account, password, StorageError)
+        login = {"name": self._user, "password": password}
+        answer = await self._servers.request("POST", _AUTHENTICATE, login, {})
+        try:
+            self._accepted(answer)
+        except StorageError as error:
+            if _WRONG_PASSWORD in answer.message:
+                attempts.record(account, password, str(error))
+            raise
+        attempts.record(account, password)
+        with expected_format(answer) as found:
+            self._headers = {"Authorization": str(found["token"])}
 
     def _accepted(self, answer: Answer) -> Answer:
         if answer.is_ok:

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
 from hdfsd.base.errors import ConfigError
+from hdfsd.base.java_options import COMMAND_VARIABLE
 from hdfsd.base.logger_names import AUDIT, parse_level
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.audit import BACKUPS_KEY, FILE_BYTES_KEY, LOGGER_KEY, AuditSettings
@@ -26,8 +27,7 @@ DAEMON_APPENDERS = frozenset({"console", "rfa", "drfa"})
 
 def namenode_properties(environment: Mapping[str, str]) -> dict[str, str]:
     """Returns the Java properties that Hadoop's scripts would give a NameNode."""
-    options = f"{environment.get('HADOOP_OPTS', '')} {environment.get('HDFS_NAMENODE_OPTS', '')}"
-    properties = java_properties({**environment, "HADOOP_OPTS": options})
+    properties = java_properties({**environment, COMMAND_VARIABLE: "namenode"})
     if chosen := environment.get("HDFS_AUDIT_LOGGER"):
         properties.setdefault(LOGGER_KEY, chosen)
     return properties

@@ -6,6 +6,7 @@ its calls in `configured`.
 
 from __future__ import annotations
 
+import math
 import os
 import threading
 import time
@@ -24,6 +25,7 @@ DECLARATIONS = """
 typedef uint32_t u32;
 typedef struct { size_t length; void *value; } buffer;
 typedef struct { u32 length; void *elements; } oid;
+typedef struct { size_t count; oid *elements; } oids;
 typedef struct { const char *key; const char *value; } pair;
 typedef struct { u32 count; pair *elements; } pairs;
 typedef struct { size_t count; buffer *elements; } buffers;
@@ -64,6 +66,11 @@ int krb5_cc_close(void *, void *);
 int krb5_cc_destroy(void *, void *);
 int krb5_cc_initialize(void *, void *, void *);
 int krb5_cc_copy_creds(void *, void *, void *);
+typedef struct { int magic; unsigned int length; char *data; } text;
+int krb5_cc_get_config(void *, void *, void *, const char *, text *);
+void krb5_free_data_contents(void *, text *);
+int krb5_unparse_name(void *, void *, char **);
+void krb5_free_unparsed_name(void *, char *);
 """
 KERBEROS_OID = bytes.fromhex("2a864886f712010202")
 SPNEGO_OID = bytes.fromhex("2b0601050502")
@@ -201,11 +208,7 @@ def remove_ticket(cache_name: str | None, service: str) -> None:
     ffi, lib = _loaded()
     cache, client, server = (ffi.new("void **") for _ in range(3))
     with _library_context() as context, ExitStack() as stack:
-        if context is None or (
-            lib.krb5_cc_default(context, cache)
-            if cache_name is None
-            else lib.krb5_cc_resolve(context, os.fsencode(cache_name), cache)
-        ):
+        if context is None or _open_cache(context, cache_name, cache):
             return
         stack.callback(lib.krb5_cc_close, context, cache[0])
         lib.krb5_cc_get_principal(context, cache[0], client)
@@ -215,6 +218,38 @@ def remove_ticket(cache_name: str | None, service: str) -> None:
         if client[0] and server[0]:
             wanted = ffi.new("ticket *", {"client": client[0], "server": server[0]})
             lib.krb5_cc_remove_cred(context, cache[0], IN_ANY_REALM, wanted)
+
+
+def owner_and_renewal(cache_name: str | None) -> tuple[str | None, float]:
+    """Returns the principal of a cache, or None if it is empty, and the wall-clock time from which
+    the library renews its ticket with the client keytab."""
+    ffi, lib = _loaded()
+    cache, client = ffi.new("void **"), ffi.new("void **")
+    name, time_s = ffi.new("char **"), ffi.new("text *")
+    with _library_context() as context, ExitStack() as stack:
+        if context is None or _open_cache(context, cache_name, cache):
+            return None, 0
+        stack.callback(lib.krb5_cc_close, context, cache[0])
+        if lib.krb5_cc_get_principal(context, cache[0], client):
+            return None, 0
+        stack.callback(lib.krb5_free_principal, context, client[0])
+        if lib.krb5_unparse_name(context, client[0], name):
+            return None, 0
+        stack.callback(lib.krb5_free_unparsed_name, context, name[0])
+        owner = ffi.string(name[0]).decode(errors="replace")
+        if lib.krb5_cc_get_config(context, cache[0], ffi.NULL, b"refresh_time", time_s):
+            return owner, math.inf
+        stack.callback(lib.krb5_free_data_contents, context, time_s)
+        digits = ffi.buffer(time_s.data, time_s.length)[:]
+        return owner, int(digits) if digits.isdigit() else math.inf
+
+
+def _open_cache(context: Any, name: str | None, cache: Any) -> int:
+    """Opens a cache, or the default one. Returns the library's error code."""
+    lib = _loaded()[1]
+    if name is None:
+        return int(lib.krb5_cc_default(context, cache))
+    return int(lib.krb5_cc_resolve(context, os.fsencode(name), cache))
 
 
 def copy_cache(source: str, target: str) -> None:
@@ -244,11 +279,17 @@ class Credentials:
     """Tickets or keys. Acquiring them from a client keytab may wait for the KDC."""
 
     def __init__(
-        self, usage: int, principal: str | None, store: Mapping[str, str], action: str
+        self,
+        usage: int,
+        principal: str | None,
+        store: Mapping[str, str],
+        action: str,
+        *,
+        with_spnego: bool = True,
     ) -> None:
         """`store` has MIT's keys `ccache`, `client_keytab` or `keytab`. Without a principal, a
         client is the owner of the cache, and a server accepts all keys of its keytab. `action`
-        begins the text of an error."""
+        begins the text of an error. `with_spnego` makes the library repeat a refused login once."""
         ffi, lib = _loaded()
         name = None if principal is None else _name(principal, action)
         texts = [ffi.new("char[]", os.fsencode(text)) for item in store.items() for text in item]
@@ -256,12 +297,14 @@ class Credentials:
         pairs = ffi.new("pairs *", (len(store), elements)) if store else ffi.NULL
         self.handle, null = _handle(lib.gss_release_cred), ffi.NULL
         wanted = null if name is None else name[0]
+        oid_bytes = ffi.new("char[]", KERBEROS_OID)
+        kerberos = ffi.new("oid *", (len(KERBEROS_OID), oid_bytes))
         _call(
             action,
             lib.gss_acquire_cred_from,
             wanted,
             0,
-            null,
+            null if with_spnego else ffi.new("oids *", (1, kerberos)),
             usage,
             pairs,
             self.handle,

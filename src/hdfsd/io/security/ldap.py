@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import math
 import ssl
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any
@@ -14,6 +14,7 @@ from hdfsd.config.configuration import Configuration
 from hdfsd.config.protection.ldap import LdapConnection, LdapServer, Store
 from hdfsd.config.protection.tls import RELOAD_MS, ClientTlsSettings, KeyFile
 from hdfsd.io import resolver
+from hdfsd.io.security import attempts
 from hdfsd.io.security.credentials import password_of
 from hdfsd.io.security.renewed_stores import RenewedStores
 from hdfsd.io.security.tls_stores import client_context
@@ -27,6 +28,7 @@ SUCCESS, TIME_LIMIT_EXCEEDED, SIZE_LIMIT_EXCEEDED = 0, 3, 4
 REFUSALS = frozenset({19, 32, 34, 48, 49, 50, 53})
 """The results with which directories refuse an account: a wrong password, or a name that is
 unknown, malformed or locked (RFC 4511, appendix A)."""
+INVALID_CREDENTIALS = 49
 PAGED_RESULTS = "1.2.840.113556.1.4.319"
 PAGE_ENTRIES = 500
 """The size of a page. Active Directory returns at most 1,000 entries for one request."""
@@ -138,21 +140,31 @@ class LdapClient:
 
     @contextmanager
     def session(
-        self, server: LdapServer, name: str, password: str, search_ms: int = 0
+        self,
+        server: LdapServer,
+        name: str,
+        password: str,
+        search_ms: int = 0,
+        *,
+        is_own: bool = False,
     ) -> Iterator[Session]:
-        """Connects and logs in; without a name or password, the session is anonymous. Raises
-        AccountRefused or LdapFailed, also for the searches."""
+        """Connects and logs in; without a name or password, the session is anonymous. The
+        daemon's own accounts (`is_own`) follow the rule of `base.refusals`. Raises AccountRefused
+        or LdapFailed, also for the searches."""
         import ldap3
 
         settings = self._settings
+        account = (settings.servers, name) if is_own and name and password else None
         connection = None
         try:
+            attempts.check(account, password, AccountRefused)
             connection = self._connect(server, name, password)
             if settings.starts_tls and not connection.start_tls(read_server_info=False):
                 raise LdapFailed("the server does not offer StartTLS")
-            if not connection.bind(read_server_info=False):
-                failure = AccountRefused if connection.result["result"] in REFUSALS else LdapFailed
-                raise failure(f"the login of {name!r} failed: {_described(connection.result)}")
+            if account is None:
+                _bind(connection, name)
+            else:
+                _bind_own(connection, name, account, password)
             yield Session(connection, server, search_ms)
         except (AccountRefused, SearchTooLong) as error:
             raise type(error)(f"{server}: {error}") from None
@@ -198,6 +210,24 @@ class LdapClient:
         raise LdapFailed("; ".join(reasons))
 
 
+def _bind(connection: Any, name: str) -> None:
+    if not connection.bind(read_server_info=False):
+        failure = AccountRefused if connection.result["result"] in REFUSALS else LdapFailed
+        raise failure(f"the login of {name!r} failed: {_described(connection.result)}")
+
+
+def _bind_own(connection: Any, name: str, account: Hashable, password: str) -> None:
+    with attempts.turn(account):
+        attempts.check(account, password, AccountRefused)
+        try:
+            _bind(connection, name)
+        except AccountRefused as error:
+            if connection.result["result"] == INVALID_CREDENTIALS:
+                attempts.record(account, password, str(error))
+            raise
+        attempts.record(account, password)
+
+
 def _close(connection: Any) -> None:
     import ldap3
 
@@ -222,7 +252,8 @@ def _context_of(settings: LdapConnection, conf: Configuration) -> ssl.SSLContext
 def _opened(store: Store | None, conf: Configuration) -> KeyFile | None:
     if store is None:
         return None
-    return KeyFile(store.key, store.path, password_of(store.password, conf))
+    password = password_of(store.password, conf)
+    return KeyFile(store.key, store.path, password, may_be_missing=store.may_be_missing)
 
 
 def _tls_with(context: ssl.SSLContext, host: str) -> Any:

@@ -67,7 +67,7 @@ class LdapGroups:
             name, password = accounts[account % len(accounts)]
             try:
                 with self._client.session(
-                    servers[server % len(servers)], name, password, settings.search_ms
+                    servers[server % len(servers)], name, password, settings.search_ms, is_own=True
                 ) as session:
                     groups = groups_of(user, settings.search, session.search)
                     groups += (UNKNOWN_GROUPS,) * session.was_cut

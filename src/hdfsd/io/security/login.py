@@ -5,18 +5,25 @@ The tickets themselves are in `io.security.tickets`.
 
 from __future__ import annotations
 
+import hashlib
 import logging
 import math
 import os
 import secrets
 import threading
 import time
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import cache, cached_property, partial
 
-from hdfsd.base.errors import ConfigError, ConnectFailed, InvalidToken, KerberosFailed
+from hdfsd.base.errors import (
+    ConfigError,
+    ConnectFailed,
+    InvalidToken,
+    KerberosFailed,
+    RefusedKeytab,
+)
 from hdfsd.base.ids import Address
 from hdfsd.base.ip_literals import is_ip
 from hdfsd.base.tokens import Token
@@ -26,13 +33,13 @@ from hdfsd.config.protection.security import Keytab, Role, SecuritySettings
 from hdfsd.io import resolver
 from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.io.java_properties import java_properties
-from hdfsd.io.security import gssapi
+from hdfsd.io.security import attempts, gssapi
 from hdfsd.io.security.held_tokens import HeldTokens, token_services
 from hdfsd.io.security.kept_tickets import keep_for_takeovers
-from hdfsd.io.security.tickets import CachedTickets, KeytabTickets
+from hdfsd.io.security.tickets import CachedTickets, KeytabTickets, OwnersLogin
 from hdfsd.io.site import addresses_of, current_user, is_local_host
 from hdfsd.ports.login import KerberosContext
-from hdfsd.security.kerberos.causes import Cause
+from hdfsd.security.kerberos.causes import Cause, cause_of
 from hdfsd.security.kerberos.keytabs import keytab_of, lack_in, principals_in
 from hdfsd.security.kerberos.names import ANY_HOST, NameRules, NoMatchingRule, PrincipalName
 from hdfsd.security.tokens.encoding import HDFS_KIND, parse_identifier
@@ -61,9 +68,9 @@ class RealLogin:
         )
         self._principal = ""
         self._tickets = (
-            CachedTickets(self._credentials, settings.ticket_cache, self.krb5_conf)
+            CachedTickets(_client_keytab_login, settings.ticket_cache, self.krb5_conf)
             if self._keytab is None
-            else KeytabTickets(self._credentials, self.krb5_conf)
+            else KeytabTickets(self._log_in, self.krb5_conf)
         )
         self._replacing: dict[str, threading.Lock] = {}
         self._refused: set[str] = set()
@@ -166,6 +173,8 @@ class RealLogin:
         try:
             self.check()
         except (KerberosFailed, NoMatchingRule) as error:
+            if cause_of(error.message) is Cause.OUTDATED_KEY:
+                raise RefusedKeytab(error.message, self.check) from None
             raise ConfigError(error.message) from None
         if self._keytab is not None:
             log.info(
@@ -253,24 +262,37 @@ class RealLogin:
             with gssapi.configured(self.krb5_conf):
                 yield gssapi.Credentials(gssapi.ACCEPT, None, store, "can't accept the ticket")
 
-    def _credentials(self, cache_name: str | None) -> gssapi.Credentials:
-        if self._keytab is None:
-            store = {} if cache_name is None else {"ccache": cache_name}
-            try:
-                return gssapi.Credentials(gssapi.INITIATE, None, store, "can't log in")
-            except KerberosFailed:
-                if path := _client_keytab_file():
-                    _require_principal(path, None, f"can't log in with the keytab {path}")
-                raise
-        path = self._keytab.path
-        action = f"can't log in as {self.principal} with the keytab {path}"
-        store = {"client_keytab": f"FILE:{path}", "ccache": str(cache_name)}
+    def _log_in(self, cache_name: str, valid_ms: Callable[[], float]) -> gssapi.Credentials:
+        assert self._keytab is not None
+        return _log_in(self._keytab.path, self.principal, cache_name, valid_ms)
+
+
+def _log_in(
+    path: str, principal: str | None, cache: str, valid_ms: Callable[[], float]
+) -> gssapi.Credentials:
+    """Fills an empty cache from a keytab, by the rule of `base.refusals`. All logins with a key
+    pass through here. Without a principal, the keytab's first one logs in. `valid_ms` returns the
+    time for which the former ticket still serves."""
+    action = f"can't log in{f' as {principal}' if principal else ''} with the keytab {path}"
+    store = {"client_keytab": f"FILE:{path}", "ccache": cache}
+    content = _content_of_keytab(path, action)
+    account = principal or str(next(iter(principals_in(content)), ""))
+    keys = hashlib.sha256(content).digest()
+    with attempts.turn(account):
+        attempts.check(account, keys, KerberosFailed)
         try:
-            return gssapi.Credentials(gssapi.INITIATE, self.principal, store, action)
-        except KerberosFailed:
-            wanted = PrincipalName.parse(self.principal)
-            _require_principal(path, wanted if wanted.realm else None, action)
+            credentials = gssapi.Credentials(
+                gssapi.INITIATE, account or None, store, action, with_spnego=False
+            )
+            credentials.lifetime_s()
+        except KerberosFailed as error:
+            if cause_of(error.message) is Cause.OUTDATED_KEY:
+                attempts.record(account, keys, error.message, valid_ms())
+            wanted = PrincipalName.parse(principal) if principal else None
+            _require_principal(path, wanted if wanted and wanted.realm else None, action)
             raise
+        attempts.record(account, keys)
+    return credentials
 
 
 @cache
@@ -334,11 +356,20 @@ def _require_principal(keytab_path: str, wanted: PrincipalName | None, action: s
 
 
 def _principals_of_keytab(path: str, action: str) -> list[PrincipalName]:
+    return principals_in(_content_of_keytab(path, action))
+
+
+def _content_of_keytab(path: str, action: str) -> bytes:
     try:
         with open(path, "rb") as file:
-            return principals_in(file.read(KEYTAB_BYTES_MAX))
+            return file.read(KEYTAB_BYTES_MAX)
     except OSError as error:
         raise KerberosFailed(Cause.UNREADABLE_KEYTAB.told(action, str(error.strerror))) from None
+
+
+def _client_keytab_login() -> OwnersLogin | None:
+    path = _client_keytab_file()
+    return None if path is None else partial(_log_in, path)
 
 
 def _client_keytab_file() -> str | None:

@@ -36,9 +36,15 @@ IDLE_RETRY_S = 10
 """The pause after a failed renewal that no connection has asked for."""
 _OWN = ""
 """The name under which the ticket-granting ticket is kept among those of services."""
+_LOG_IN = "can't log in"
+LAST_MOMENT_S = 30
+"""The end of a ticket's life in which the library tries the client keytab at every call."""
 
-Login = Callable[[str | None], gssapi.Credentials]
-"""A function that returns the credentials in a cache. It fills an empty one if it has a keytab."""
+Login = Callable[[str, Callable[[], float]], gssapi.Credentials]
+"""A function that fills an empty cache from a keytab. Its second argument returns the time in
+milliseconds for which the former ticket still serves."""
+OwnersLogin = Callable[[str | None, str, Callable[[], float]], gssapi.Credentials]
+"""A `Login` whose first argument is the principal, or None for the keytab's first one."""
 
 
 def _action(service: str) -> str:
@@ -54,27 +60,63 @@ def _begin(
     return context, context.step(b"")
 
 
+def _without_keys(cache: str | None, action: str) -> gssapi.Credentials:
+    """Returns the tickets of a cache, which the library can't renew."""
+    store = {"client_keytab": "MEMORY:hdfsd-no-keys"} | ({"ccache": cache} if cache else {})
+    return gssapi.Credentials(gssapi.INITIATE, None, store, action)
+
+
 class CachedTickets:
     """The tickets in a user's cache, which other programs fill and renew too."""
 
-    def __init__(self, log_in: Login, cache: str | None, krb5_conf: str | None) -> None:
-        self._log_in, self._cache, self._krb5_conf = log_in, cache, krb5_conf
+    def __init__(
+        self,
+        keytab_login: Callable[[], OwnersLogin | None],
+        cache: str | None,
+        krb5_conf: str | None,
+    ) -> None:
+        """`keytab_login` returns the login with the library's client keytab, if there is one."""
+        self._keytab_login, self._cache, self._krb5_conf = keytab_login, cache, krb5_conf
         self._locks: dict[str, threading.Lock] = {}
         """A lock for each service, so that connections at one time share one request."""
 
     def principal(self) -> str:
         with self._lock(_OWN), gssapi.configured(self._krb5_conf):
-            return self._log_in(self._cache).principal()
+            return self._credentials().principal()
 
     def initiate(self, service: str, spnego: bool) -> tuple[gssapi.Context, bytes]:
         with self._lock(service), gssapi.configured(self._krb5_conf):
             with self._lock(_OWN):  # With KRB5_CLIENT_KTNAME, this may write the cache anew.
-                credentials = self._log_in(self._cache)
+                credentials = self._credentials()
             return _begin(credentials, service, spnego, self._krb5_conf)
 
     def replace(self, service: str) -> None:
         with self._lock(service), self._lock(_OWN), gssapi.configured(self._krb5_conf):
             gssapi.remove_ticket(self._cache, service)
+
+    def _credentials(self) -> gssapi.Credentials:
+        """The library renews a cache from the client keytab by itself, but it hides a refusal and
+        keeps repeating it. So it sees that keytab only after a trial login has succeeded."""
+        if (log_in := self._keytab_login()) is not None:
+            owner, renewal_s = gssapi.owner_and_renewal(self._cache)
+            if time.time() < renewal_s and self._left_s() > LAST_MOMENT_S:
+                return _without_keys(self._cache, _LOG_IN)
+            trial = _Ticket()
+            try:
+                log_in(owner, trial.cache, lambda: self._left_s() * 1000)
+            except (KerberosFailed, ConnectFailed):
+                if not self._left_s():
+                    raise
+                return _without_keys(self._cache, _LOG_IN)
+        store = {} if self._cache is None else {"ccache": self._cache}
+        return gssapi.Credentials(gssapi.INITIATE, None, store, _LOG_IN)
+
+    def _left_s(self) -> int:
+        """Returns the time until the cache's ticket expires. This postpones a due renewal."""
+        try:
+            return _without_keys(self._cache, _LOG_IN).lifetime_s()
+        except KerberosFailed:
+            return 0
 
     def _lock(self, service: str) -> threading.Lock:
         return self._locks.setdefault(service, threading.Lock())
@@ -90,8 +132,7 @@ class _Ticket:
         weakref.finalize(self, _destroy, self.cache, os.getpid()).atexit = False
 
     def credentials(self, action: str) -> gssapi.Credentials:
-        store = {"ccache": self.cache, "client_keytab": "MEMORY:hdfsd-no-keys"}
-        return gssapi.Credentials(gssapi.INITIATE, None, store, action)
+        return _without_keys(self.cache, action)
 
     def lasting(self, lifetime_s: int) -> _Ticket:
         self.end_s = time.time() + lifetime_s - END_MARGIN_S
@@ -122,7 +163,7 @@ class KeytabTickets:
     def principal(self) -> str:
         ticket = self._get(_OWN)
         with gssapi.configured(self._krb5_conf):
-            return ticket.credentials("can't log in").principal()
+            return ticket.credentials(_LOG_IN).principal()
 
     def initiate(self, service: str, spnego: bool) -> tuple[gssapi.Context, bytes]:
         ticket = self._get(service)
@@ -178,7 +219,11 @@ class KeytabTickets:
     def _new_login(self) -> _Ticket:
         ticket = _Ticket()
         with gssapi.configured(self._krb5_conf):
-            return ticket.lasting(self._log_in(ticket.cache).lifetime_s())
+            return ticket.lasting(self._log_in(ticket.cache, self._left_ms).lifetime_s())
+
+    def _left_ms(self) -> float:
+        last = self._renewed.last(_OWN)
+        return max(last.end_s - time.time(), 0) * 1000 if isinstance(last, _Ticket) else 0
 
     def _new_ticket(self, service: str) -> _Ticket:
         own = self._get(_OWN)

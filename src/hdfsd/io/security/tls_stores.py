@@ -19,7 +19,11 @@ from pathlib import Path
 from typing import Any
 
 from hdfsd.base.errors import ConfigError
+from hdfsd.base.java_options import origin
 from hdfsd.config.protection.tls import (
+    JAVA_KEYSTORE,
+    JAVA_TRUSTSTORE,
+    NO_STORE,
     RELOAD_MS,
     TLS_VERSIONS,
     ClientTlsSettings,
@@ -40,6 +44,10 @@ DER_SEQUENCE = b"\x30"
 STORE_BYTES_MAX = 16 << 20
 EXPIRES_SOON = timedelta(days=30)
 VERSION_OF = {"TLSv1.2": ssl.TLSVersion.TLSv1_2, "TLSv1.3": ssl.TLSVersion.TLSv1_3}
+
+_found_stores: set[str] = set()
+"""The paths of the stores that this process has used. Java's defaults must not replace a store
+that disappears later, as it may for a moment when it is renewed."""
 
 
 class ServerContext(ssl.SSLContext):
@@ -84,24 +92,46 @@ def client_context(settings: ClientTlsSettings, *, is_local: bool = False) -> ss
     """Builds a client's TLS context; `is_local` is for connections to this machine. Raises
     ConfigError."""
     context = ClientContext(ssl.PROTOCOL_TLS_CLIENT)
-    if settings.truststore is not None:
-        _trust(context, settings.truststore)
-    else:
+    store = settings.truststore
+    if store is None or _gives_way(store):
         context.load_default_certs()
+    elif (store.key, store.path) == (JAVA_TRUSTSTORE, NO_STORE):
+        log.warning("%s: no server is trusted", _name(store))
+    else:
+        _trust(context, store)
     if settings.also_trusted is not None:
         try:
             _trust(context, settings.also_trusted)
         except ConfigError as error:
             log.warning("only the authorities of the operating system are trusted: %s", error)
     if settings.keystore is not None:
-        certificate = _load_own(context, settings.keystore)
-        context.certificate_end = _validity(settings.keystore, certificate)[1]
+        try:
+            certificate = _load_own(context, settings.keystore)
+            context.certificate_end = _validity(settings.keystore, certificate)[1]
+        except ConfigError as error:
+            # Sites set Java's property for all programs, often to a store without a key.
+            if settings.keystore.key != JAVA_KEYSTORE or settings.keystore.path in _found_stores:
+                raise
+            log.warning("no certificate is presented: %s", error)
+        else:
+            _found_stores.add(settings.keystore.path)
     context.check_hostname = not (
         settings.verifier == "ALLOW_ALL"
         or (settings.verifier == "DEFAULT_AND_LOCALHOST" and is_local)
     )
     _limit_versions(context, settings.versions)
     return context
+
+
+def _gives_way(store: KeyFile) -> bool:
+    """Returns whether Java would trust its default authorities, because it can't open the store."""
+    if not store.may_be_missing or store.path == NO_STORE or store.path in _found_stores:
+        return False
+    if os.path.isfile(store.path) and os.access(store.path, os.R_OK):
+        _found_stores.add(store.path)
+        return False
+    log.warning("%s can't be read, so the system's authorities are trusted", _name(store))
+    return True
 
 
 def renewed_context(settings: ClientTlsSettings, *, is_local: bool = False) -> CurrentContext:
@@ -187,7 +217,7 @@ def _load_own(context: ssl.SSLContext, store: KeyFile) -> bytes:
     except (ssl.SSLError, ValueError) as error:
         raise ConfigError(
             f"{_name(store)}: no certificate with its private key can be read from it; check"
-            f" {store.key}.password: {error}"
+            f" {_password_key(store)}: {error}"
         ) from error
     finally:
         os.close(descriptor)
@@ -249,7 +279,7 @@ def _java_store(store: KeyFile, content: bytes, password: str) -> jks.Content:
     try:
         return jks.content_of(content, password)
     except BadStore as error:
-        raise ConfigError(f"{_name(store)}: {error}: check {store.key}.password") from error
+        raise ConfigError(f"{_name(store)}: {error}: check {_password_key(store)}") from error
 
 
 def _known_pkcs12(store: KeyFile, content: bytes) -> jks.Content | None:
@@ -269,7 +299,7 @@ def _pkcs12(store: KeyFile, content: bytes) -> Any:
         return load_pkcs12(content, store.password.encode())
     except ValueError as error:
         raise ConfigError(
-            f"{_name(store)}: can't be opened as PKCS12: {error}: check {store.key}.password"
+            f"{_name(store)}: can't be opened as PKCS12: {error}: check {_password_key(store)}"
         ) from error
 
 
@@ -303,7 +333,11 @@ def _validity(store: KeyFile, certificate: bytes) -> tuple[datetime, datetime]:
 def _name(store: KeyFile) -> str:
     """Returns the setting that names a store. The keys of stores for LDAP lack `.location`."""
     is_of_ldap = ".ldap." in store.key or store.key.startswith("javax.")
-    return f"{store.key}{'' if is_of_ldap else '.location'}={store.path}"
+    return f"{store.key}{'' if is_of_ldap else '.location'}={store.path}{origin(store.path)}"
+
+
+def _password_key(store: KeyFile) -> str:
+    return store.key + ("Password" if store.key.startswith("javax.") else ".password")
 
 
 def _read(store: KeyFile) -> bytes:

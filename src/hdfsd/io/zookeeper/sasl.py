@@ -10,6 +10,7 @@ import logging
 import secrets
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -18,11 +19,12 @@ from kazoo.client import KazooClient
 from kazoo.protocol.serialization import SASL
 
 from hdfsd.base.errors import ConfigError, ConnectFailed, HdfsdError, SaslFailed, StorageError
-from hdfsd.base.java_options import options_of, variables_of
+from hdfsd.base.java_options import origin, properties_of, variables_of
 from hdfsd.config.protection.security import Protection, SecuritySettings
 from hdfsd.io import resolver
 from hdfsd.io.daemon_threads import begin_in_daemon_thread
-from hdfsd.io.java_properties import java_properties
+from hdfsd.io.java_properties import java_properties, with_option_files
+from hdfsd.io.security import attempts
 from hdfsd.io.security.login import login_of
 from hdfsd.io.small_files import read_small
 from hdfsd.io.zookeeper.connection import ResolvingConnection
@@ -72,7 +74,10 @@ class ZooKeeperLogin:
         properties: Mapping[str, str],
         *,
         is_required: bool,
+        read_again: Callable[[], object] = lambda: None,
     ) -> None:
+        """`read_again` returns the present login of the JAAS file, or raises ConfigError."""
+        self._read_again = read_again
         self.is_required = is_required
         self.servers_without_sasl: set[tuple[str, int]] = set()
         """The servers that are not asked again, so that reaching them never needs the KDC."""
@@ -96,6 +101,23 @@ class ZooKeeperLogin:
         """Makes the login required, because a session without it could not use the znodes."""
         self.is_required = True
         self.servers_without_sasl.clear()
+
+    def check_password(self, server: tuple[str, int]) -> None:
+        """Raises ConnectFailed if a server must not get the password again (`base.refusals`), and
+        the JAAS file has no other one."""
+        try:
+            attempts.check(server, self._credentials, ConnectFailed)
+        except ConnectFailed:
+            with suppress(ConfigError):
+                if isinstance(found := self._read_again(), Password):
+                    self._credentials = found
+            attempts.check(server, self._credentials, ConnectFailed)
+
+    def record_answer(self, server: tuple[str, int], refusal: str = "") -> None:
+        """Records the answer to a password. A first refusal ends the process anyway, and logins
+        with a keytab are refused by the KDC instead."""
+        if isinstance(self._credentials, Password) and self.has_worked:
+            attempts.record(server, self._credentials, refusal)
 
     def begin(self, host: str, ip: str) -> tuple[Mechanism, bytes]:
         """Returns a mechanism and its first token. This may wait for the KDC, and raises
@@ -153,27 +175,38 @@ def login_for(
 ) -> ZooKeeperLogin | None:
     """Returns the login of the JAAS file that the variables name, or else the process's `own`.
     The latter is required only if it `is_needed`. Raises ConfigError."""
-    options = options_of(environment, variables)
-    properties = java_properties({**environment, "HADOOP_OPTS": options})
+    given = properties_of(with_option_files(environment), variables)
+    own_properties = java_properties(environment).items()
+    # The properties of the running command, such as `doctor`, are not those of the daemon.
+    properties = {key: text for key, text in own_properties if not origin(text)} | given
     if not zookeeper_login.uses_sasl(properties):
         return None
-    if path := zookeeper_login.jaas_path(properties):
-        krb5_conf = own.krb5_conf or properties.get("java.security.krb5.conf")
-        place = f"the JAAS file {path} (-D{zookeeper_login.JAAS_PROPERTY})"
-        try:
-            text = read_small(path).decode().replace("\r\n", "\n").replace("\r", "\n")
-            found = zookeeper_login.login_in(text, properties, krb5_conf)
-        except OSError as error:
-            raise ConfigError(f"can't read {place}: {error.strerror}") from None
-        except UnicodeDecodeError:
-            raise ConfigError(f"{place} is not UTF-8") from None
-        except ConfigError as error:
-            raise ConfigError(f"{place}: {error}") from None
-        if found is not None:
-            return ZooKeeperLogin(found, properties, is_required=True)
-        for name in zookeeper_login.misspelt_sections(text):
-            log.warning("%s: the section %s has no effect: name it Client", place, name)
+    if zookeeper_login.jaas_path(properties):
+        read = partial(_in_jaas_file, properties, own)
+        if (found := read()) is not None:
+            return ZooKeeperLogin(found, properties, is_required=True, read_again=read)
     return ZooKeeperLogin(own, properties, is_required=is_needed) if own.kerberos else None
+
+
+def _in_jaas_file(
+    properties: Mapping[str, str], own: SecuritySettings
+) -> SecuritySettings | Password | None:
+    """Returns the login of the JAAS file, if it has one. Raises ConfigError."""
+    path, name = zookeeper_login.jaas_path(properties), zookeeper_login.JAAS_PROPERTY
+    krb5_conf = own.krb5_conf or properties.get("java.security.krb5.conf")
+    place = f"the JAAS file {path} (-D{name}{origin(properties[name])})"
+    try:
+        text = read_small(path).decode().replace("\r\n", "\n").replace("\r", "\n")
+        found = zookeeper_login.login_in(text, properties, krb5_conf)
+    except OSError as error:
+        raise ConfigError(f"can't read {place}: {error.strerror}") from None
+    except UnicodeDecodeError:
+        raise ConfigError(f"{place} is not UTF-8") from None
+    except ConfigError as error:
+        raise ConfigError(f"{place}: {error}") from None
+    for section in zookeeper_login.misspelt_sections(text) if found is None else ():
+        log.warning("%s: the section %s has no effect: name it Client", place, section)
+    return found
 
 
 class SaslConnection(ResolvingConnection):
@@ -210,6 +243,7 @@ class SaslConnection(ResolvingConnection):
             if self.client._session_id:
                 limit_s = min(limit_s / 2, RECONNECTION_WAIT_S)
             try:
+                self._login.check_password(server)
                 begun = self._login.begin_within(host, hostip, limit_s)
             except HdfsdError as error:
                 self._failed(server, error)
@@ -219,7 +253,9 @@ class SaslConnection(ResolvingConnection):
                 self._exchange(*begun, connect_ms / 1000)
                 log.info("logged in to ZooKeeper at %s:%d as %s", host, port, self._login.name)
                 self._login.has_worked = True
+                self._login.record_answer(server)
             except (SaslFailed, _NoSasl) as error:
+                self._login.record_answer(server, str(error))
                 is_expected = self._login.is_required or self._login.has_worked
                 if is_expected and self._login.replaces_ticket(begun[0]):
                     raise zk.ConnectionDropped("the server has refused the ticket") from error

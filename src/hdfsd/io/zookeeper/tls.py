@@ -6,9 +6,10 @@ import os
 import ssl
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.base.java_options import options_of, properties_in, variables_of
+from hdfsd.base.java_options import origin, properties_of, variables_of
 from hdfsd.config.protection.java_protections import zookeeper_tls
 from hdfsd.config.protection.tls import KeyFile
+from hdfsd.io.java_properties import with_option_files
 from hdfsd.io.small_files import read_small
 
 
@@ -17,7 +18,7 @@ def context_for(
 ) -> ssl.SSLContext | None:
     """Returns the context with which a daemon such as `zkfc` connects, or None without TLS. The
     stores are those of Hadoop's keys. Raises ConfigError."""
-    properties = properties_in(options_of(os.environ, variables_of(daemon)))
+    properties = properties_of(with_option_files(os.environ), variables_of(daemon))
     if (settings := zookeeper_tls(properties, _password_in, truststore, keystore)) is None:
         return None
     from hdfsd.io.security.tls_stores import renewed_context  # Daemons without TLS start sooner.
@@ -29,4 +30,5 @@ def _password_in(path: str) -> str:
     try:
         return read_small(path).decode().removesuffix("\n")
     except (OSError, UnicodeError) as error:
-        raise ConfigError(f"can't read {path} (-Dzookeeper.ssl.*.passwordPath): {error}") from None
+        place = f"-Dzookeeper.ssl.*.passwordPath{origin(path)}"
+        raise ConfigError(f"can't read {path} ({place}): {error}") from None

@@ -58,7 +58,8 @@ def test_completion_imports_no_daemon_and_no_viewer() -> None:
     program = """
 import sys
 from hdfsd.cli.completion.command import syntax_of
-from hdfsd.cli.main import COMMANDS, DAEMONS
+from hdfsd.base.java_options import DAEMONS
+from hdfsd.cli.main import COMMANDS
 names = {*DAEMONS, "doctor", "journal", "migrate", "oev", "oiv", "usage"}
 assert all(map(syntax_of, names))
 print([name for name in names if COMMANDS[name][0] in sys.modules])

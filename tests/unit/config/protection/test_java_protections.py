@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import ConfigError
+from hdfsd.base.java_options import properties_of
 from hdfsd.config.checks.review import Daemon, review
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.protection import ldap
@@ -15,6 +16,7 @@ from hdfsd.config.protection.tls import TLS_VERSIONS, ClientTlsSettings, KeyFile
 from hdfsd.config.web_addresses import WebServer
 from hdfsd.io.security.tls_stores import client_context
 from tests.support.certificates import authority
+from tests.support.java_options import TRUSTED_WITHOUT_STORE
 
 
 def tls(properties: dict[str, str], *stores: KeyFile) -> ClientTlsSettings:
@@ -66,6 +68,29 @@ def test_javas_store_leaves_the_authorities_of_the_system_trusted(
     site = Configuration.parse([], properties={"javax.net.ssl.trustStore": str(tmp_path / name)})
     found = ClientTlsSettings.from_configuration(site, Configuration.defaults(), lambda *_: "")
     assert client_context(found).cert_store_stats()["x509"] == count
+
+
+@pytest.mark.parametrize(("options", "count"), TRUSTED_WITHOUT_STORE.items())
+def test_a_missing_store_gives_way_only_where_it_does_in_java(
+    options: str, count: int | None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "system.pem").write_bytes(authority("system").certificate_pem())
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "system.pem"))
+    settings = tls(properties_of({"JAVA_TOOL_OPTIONS": options}, ["JAVA_TOOL_OPTIONS"]))
+    if count is None:
+        with pytest.raises(ConfigError, match="=/no/such/store in JAVA_TOOL_OPTIONS: can't be"):
+            client_context(settings)
+    else:
+        assert client_context(settings).cert_store_stats()["x509"] == count
+
+
+def test_a_store_that_disappears_later_does_not_give_way(tmp_path: Path) -> None:
+    (store := tmp_path / "own.pem").write_bytes(authority("own").certificate_pem())
+    settings = tls({"javax.net.ssl.trustStore": str(store)})
+    assert client_context(settings).cert_store_stats()["x509"] == 1
+    store.unlink()
+    with pytest.raises(ConfigError, match="can't be read"):
+        client_context(settings)
 
 
 POLICY = "dfs.http.policy"
@@ -144,9 +169,9 @@ def test_a_missing_protection_stops_the_daemons_that_have_it_until_it_is_accepte
 
 
 def test_other_properties_about_protection_are_named_without_their_values() -> None:
-    options = "-Djavax.net.ssl.keyStorePassword=hush -Dhttps.protocols=TLSv1.2 -Dother=1"
+    options = "-Djavax.net.ssl.keyStoreProvider=hush -Dhttps.protocols=TLSv1.2 -Dother=1"
     conf = Configuration.parse([], environment={"HADOOP_OPTS": options})
     found = review(conf, Daemon.DATANODE)
-    assert found.ignored == ("the Java property javax.net.ssl.keyStorePassword",)
+    assert found.ignored == ("the Java property javax.net.ssl.keyStoreProvider",)
     assert not found.refusals
     assert "hush" not in str(found)
