@@ -18,8 +18,9 @@ Request = qjournal.GetEditLogManifestRequestProto
 Reply = qjournal.GetEditLogManifestResponseProto
 
 _OVERLAP = "Invalid log manifest"
-_END = re.compile(r"\[\d+, ?(\d+)\]")
-"""The end of a segment in the message of that refusal."""
+_FINALIZED = re.compile(r"\[\d+, ?(\d+)\]")
+_UNFINISHED = re.compile(r"\[(\d+)-\?")
+"""The end of a finalized segment, and the start of an unfinished one, in that refusal."""
 
 
 async def list_segments(ask: Callable[[Request], Awaitable[Reply]], request: Request) -> Reply:
@@ -27,11 +28,14 @@ async def list_segments(ask: Callable[[Request], Awaitable[Reply]], request: Req
     try:
         return await ask(request)
     except RemoteFault as fault:
-        ends = _END.findall(fault.message) if _OVERLAP in fault.message else ()
-        if not (ends and request.inProgressOk):
+        if not (request.inProgressOk and _OVERLAP in fault.message):
             raise
+        following = [int(last) + 1 for last in _FINALIZED.findall(fault.message)]
+        since_txid = max(
+            [request.sinceTxId, *following, *map(int, _UNFINISHED.findall(fault.message))]
+        )
     of_newest, of_finalized = copy(request), copy(request)
-    of_newest.sinceTxId, of_finalized.inProgressOk = max(map(int, ends)), False
+    of_newest.sinceTxId, of_finalized.inProgressOk = since_txid, False
     # In this order, a segment that is finalized in between is in both answers, and not in neither.
     newest, reply = await ask(of_newest), await ask(of_finalized)
     rows = reply.manifest.logs

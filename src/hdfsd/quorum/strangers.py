@@ -3,7 +3,7 @@
 Most requests name only the journal, and clusters often have the same name for it. A stranger would
 therefore pass on its epoch, lineage and members, and our writer could depose the stranger's own.
 
-Our JournalNodes name their namespace. Hadoop's and those of hdfsd 0.7.0 tell only its creation time,
+Our JournalNodes name their namespace. Hadoop's and earlier releases tell only its creation time,
 which settles the question if it is equal to the millisecond. Another time may come from an upgrade.
 A proposal of epoch 0 then decides: it never succeeds, but the namespaces are compared first.
 """

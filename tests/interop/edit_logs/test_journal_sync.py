@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import pytest
 
-from hdfsd.base.errors import IOFault
-from hdfsd.wire.messages import qjournal
-from tests.interop.journals import HADOOP, HDFSD, JournalNodes, RawWriter, segment_url
+from hdfsd.base.errors import IllegalState, IOFault, OtherCluster
+from hdfsd.quorum.listing import Reply, Request, list_segments
+from hdfsd.quorum.strangers import StrangerCheck
+from hdfsd.wire.messages import Message, qjournal
+from tests.interop.journals import HADOOP, HDFSD, NAMESPACE, JournalNodes, RawWriter, segment_url
 from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(300)]
@@ -111,3 +116,53 @@ def test_an_empty_journal_of_ours_formats_itself_from_hadoops(
         wait_for("its vote", lambda: not learning.exists())
         assert segments(nodes, "jn2") == segments(nodes, "jn0")
         assert fresh.new_epoch(3).lastSegmentTxId == 10
+
+
+def test_an_old_unfinished_segment_of_hadoop_hides_no_later_one(
+    hadoop_lib: Path, tmp_path: Path
+) -> None:
+    with syncing_nodes(
+        tmp_path, hadoop_lib, {"jn0": HADOOP, "jn1": HDFSD}, enable_sync="false"
+    ) as nodes:
+        nodes.start("jn0")
+        writer = write_two_segments(nodes, "jn0")
+        for first, last in ((10, 11), (16, 18)):
+            writer.start(first)
+            writer.write(first, "a", first, last)
+        with pytest.raises(IllegalState, match="overlaps"):
+            writer.manifest()
+
+        async def ask(request: Request) -> Reply:
+            return await asyncio.to_thread(writer.call, "getEditLogManifest", request)
+
+        request = Request(
+            jid=qjournal.JournalIdProto(identifier=JID), sinceTxId=6, inProgressOk=True
+        )
+        rows = asyncio.run(list_segments(ask, request)).manifest.logs
+        assert [(row.endTxId, row.isInProgress) for row in rows] == [
+            (9, False),
+            (18, True),
+        ]
+
+
+@pytest.mark.parametrize("kind", [HADOOP, HDFSD])
+def test_a_stranger_is_recognised_and_left_alone(
+    hadoop_lib: Path, tmp_path: Path, kind: str
+) -> None:
+    with syncing_nodes(tmp_path, hadoop_lib, {"jn0": kind}) as nodes:
+        nodes.start("jn0")
+        writer = write_two_segments(nodes, "jn0")
+
+        async def ask(method: str, request: Message) -> Message:
+            return await asyncio.to_thread(writer.call, method, request)
+
+        def check(**fields: Any) -> None:
+            own = replace(NAMESPACE.storage, **fields)
+            asyncio.run(StrangerCheck(nodes.address("jn0"), JID, lambda: own)(ask))
+
+        check()
+        check(ctime_ms=5)
+        for other in ({"namespace_id": 1}, {"cluster_id": "CID-other"}):
+            with pytest.raises(OtherCluster):
+                check(ctime_ms=5, **other)
+        assert writer.state().lastPromisedEpoch == 1

@@ -19,7 +19,10 @@ def listed(rows: list[Row]) -> list[Row]:
             r for r in rows if r[1] >= request.sinceTxId and (request.inProgressOk or not r[2])
         ]
         if STALE in chosen[:-1]:
-            raise IllegalState(f"Invalid log manifest (log [3, {rows[-1][1]}] overlaps [9, 12])")
+            shown = [
+                f"[{a}-? (in-progress)]" if is_open else f"[{a},{b}]" for a, b, is_open in chosen
+            ]
+            raise IllegalState(f"Invalid log manifest (log {shown[0]} overlaps ...)\n{shown}")
         reply = Reply()
         for first, last, is_open in chosen:
             reply.manifest.logs.add(startTxId=first, endTxId=last, isInProgress=is_open)
@@ -30,7 +33,14 @@ def listed(rows: list[Row]) -> list[Row]:
 
 
 @pytest.mark.parametrize(
-    "later", [[(9, 12, True)], [(9, 12, False)], [(9, 12, False), (13, 13, True)]]
+    "later",
+    [
+        [(3, 5, False)],
+        [(3, 8, False), (9, 12, True)],
+        [(9, 12, True)],
+        [(9, 12, False)],
+        [(9, 12, False), (13, 13, True)],
+    ],
 )
 def test_the_old_segment_is_left_out(later: list[Row]) -> None:
     assert listed([(1, 2, False), STALE, *later]) == [(1, 2, False), *later]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 
 import pytest
 
@@ -10,7 +11,7 @@ from hdfsd.base.errors import IOFault, NoSuchMethod, QuorumLost
 from hdfsd.base.ids import TxId
 from hdfsd.quorum.journal import QuorumJournal
 from hdfsd.quorum.member_change import MemberChanges
-from hdfsd.sim.journals import INFO
+from hdfsd.sim.journals import CURRENT_DIR, INFO
 from hdfsd.storage.journal_members import Membership, record_in
 from tests.support.edit_frames import frames
 from tests.support.fakes.simulated_quorum import (
@@ -310,3 +311,21 @@ async def test_a_member_that_has_missed_the_record_gets_it_with_the_next_segment
     await pause()
     assert quorum.receivers("store_membership") == "1233"
     assert quorum.hosted("3").acceptor.state.membership == record
+
+
+@pytest.mark.parametrize(
+    ("promise", "site", "stays"), [(9, "235", False), (9, "1234", True), (0, "235", True)]
+)
+@simulated
+async def test_the_members_are_forgotten_only_if_hadoop_has_served_another_set(
+    quorum: Quorum, promise: int, site: str, stays: bool
+) -> None:
+    await quorum.start("4")
+    await Operator(await quorum.writer(2), 1).run("add", "4")
+    if promise:
+        path = f"{CURRENT_DIR}/last-promised-epoch"
+        await quorum.hosted("2").store._disk.write_atomic(path, b"%d\n" % promise)
+    quorum.address = replace(quorum.address, nodes=nodes(site))
+    for _ in range(2):
+        await quorum.start("2")
+        assert (quorum.hosted("2").acceptor.state.place is not None) == stays

@@ -373,6 +373,16 @@ def test_a_recovery_that_finds_less_than_was_acknowledged_changes_no_segment(
     play(tmp_path, story)
 
 
+def test_the_recorded_end_does_not_outlive_a_rollback_by_hadoop(tmp_path: Path) -> None:
+    async def story(rig: Rig) -> None:
+        journal = await rig.writer()
+        await journal.write(TxId(1), 5, deletions(1, 5))
+        (rig.current / OPEN_1).rename(rig.current / f"edits_{1:019d}-{5:019d}.trash")
+        assert await rig.journal().recover() == 0
+
+    play(tmp_path, story)
+
+
 def test_a_directory_belongs_to_one_namespace(tmp_path: Path) -> None:
     async def story(rig: Rig) -> None:
         journal = rig.journal()
