@@ -49,6 +49,7 @@ BLOCK_SEEDS ?= 20000
 PIPELINE_SEEDS ?= 300
 CAMPAIGN_SEEDS ?= 2000
 HISTORIES ?= 1000
+SWAP_SEEDS ?= 30
 FUZZ ?= 30
 FUZZ_SEED ?= 0
 CHAOS ?= 600
@@ -87,7 +88,7 @@ export HDFSD_BOOKKEEPER_LIB ?= $(abspath $(HADOOP)/bookkeeper)
 
 .PHONY: help install setup lint lint-rust lint-workflow check test test-rest test-all test-packages \
   test-sim test-planted test-python test-python-cluster test-conda \
-  test-soak test-soak-parts soak sim sim-part sim-blocks sim-pipelines sim-journal sim-quiet sim-members sim-machines sim-pairs sim-remember fuzz chaos histories interop interop-setup apps \
+  test-soak test-soak-parts soak sim sim-part sim-blocks sim-pipelines sim-journal sim-quiet sim-members sim-machines sim-pairs sim-remember fuzz chaos histories swaps interop interop-setup apps \
   campaigns campaign-coverage mutants soak-setup interop-programs \
   compiled test-compiled dist wheels deb bench bench-check bench-slopes bench-journal $(EXPERIMENTS) demo docs site \
   bench-outages bench-repairs bench-failover bench-lock-outages bench-checkpoint bench-journal-kinds \
@@ -135,6 +136,8 @@ help:
 	@echo "make campaign-coverage  the branches and batch lines that random seeds alone reach; too few fail"
 	@echo "                  (a part: MEASURE='--parts images cluster --packages image --minutes 2')"
 	@echo "make histories HISTORIES=$(HISTORIES) random histories of each Hadoop release, from which hdfsd must start"
+	@echo "make swaps    SWAP_SEEDS=$(SWAP_SEEDS) seeds that swap real daemons between Hadoop, the last release and today's code"
+	@echo "              (needs root; FIRST_SEED=, SIM='--seconds 600'; COMMIT= tests that commit instead)"
 	@echo "make fuzz     FUZZ=$(FUZZ) seconds each of coverage-guided fuzzing: edits, journals, credentials"
 	@echo "make chaos    CHAOS=$(CHAOS) seconds of faults in real clusters, chosen by SEED=$(SEED)"
 	@echo "              (JOURNAL=power CUTS=50: only power cuts of a whole cluster;"
@@ -359,6 +362,10 @@ histories: $(HADOOP)/lib/classes.jsa $(HADOOP)/newest/.complete
 	  $(BIN)/python -m tests.interop.histories.run --lib $$lib \
 	    --seed $(FIRST_SEED) --seeds $(HISTORIES) $(SIM) || failed=1; \
 	done; exit $$failed
+
+swaps: $(READY) $(HADOOP)/lib/classes.jsa
+	$(BIN)/python -m tests.interop.swaps.run --seed $(FIRST_SEED) --seeds $(SWAP_SEEDS) \
+	  $(if $(COMMIT),--commit $(COMMIT)) $(SIM)
 
 # One application runs at a time. APPS=tests/apps/test_flink.py chooses one.
 apps: $(READY) $(HADOOP)/lib/.complete $(APPLICATIONS)

@@ -11,7 +11,7 @@ SOAK_JOBS := $(addprefix soak/,$(SOAK_FOLDERS))
 # These parts use all processors or depend on timing, so they run one at a time. The guests of the
 # NFS tests wait for the host's scheduler at each system call, so they need an idle machine too.
 SERIAL_PARTS := test-planted $(addprefix seeds/,$(WORLDS)) sim-pairs campaigns campaign-coverage \
-  mutants fuzz histories test-python test-conda lint-workflow chaos apps tests/system/nfs
+  mutants fuzz histories swaps test-python test-conda lint-workflow chaos apps tests/system/nfs
 # Each of these parts is one process that often waits, so three of them run at a time.
 SHARING_PARTS := $(filter-out $(SERIAL_PARTS),$(SOAK_FOLDERS)) sim-quiet
 RELEASE_PARTS := $(SERIAL_PARTS) $(SHARING_PARTS)
@@ -29,6 +29,7 @@ run.campaign-coverage = campaign-coverage FIRST_SEED={seed}
 run.mutants = mutants SOAK_SEED={seed}
 run.fuzz = fuzz FUZZ_SEED={seed}
 run.histories = histories $(call seeds_for,120)
+run.swaps = swaps FIRST_SEED={seed}
 run.chaos = chaos CHAOS=450 SEED={seed}
 
 # tests.PART has the files and folders of a part's tests. Their hash also covers the helpers that
@@ -43,6 +44,7 @@ tests.campaign-coverage = tests/campaigns
 tests.mutants = tests/mutants tests/unit tests/scenarios
 tests.fuzz = tests/fuzz
 tests.histories = tests/interop/histories
+tests.swaps = tests/interop/swaps
 tests.test-python = $(PYTHON_CLUSTER_TESTS) $(PYTHON_TESTS)
 tests.test-conda = tests/pythons
 tests.lint-workflow = .github
@@ -58,7 +60,7 @@ RECORDER = $(BIN)/python -m tests.soak.parts $(RELEASE_TABLE)
 
 # The downloads come first, so that a failed download is not recorded as a failed part.
 release-check: release-choice $(READY) \
-  $(if $(call chosen,$(SOAK_FOLDERS) test-planted test-python histories chaos apps),soak-setup) \
+  $(if $(call chosen,$(SOAK_FOLDERS) test-planted test-python histories swaps chaos apps),soak-setup) \
   $(if $(call chosen,apps),$(APPLICATIONS)) $(if $(call chosen,lint-workflow),$(ACTIONLINT)) \
   $(if $(call chosen,tests/system/containers),$(WHEEL_TOOLS))
 	@$(MAKE) -s -j 1 release-serial

@@ -10,6 +10,8 @@ import pytest
 
 from tests.conftest import ROOT
 
+LAST_RELEASE = "3f9602a6"
+
 
 def release_environment(commit: str, source: Path) -> dict[str, str]:
     """Unpacks a commit into `source`, and returns the environment in which `hdfsd` is that one."""

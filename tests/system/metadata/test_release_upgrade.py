@@ -20,13 +20,13 @@ from hdfsd.io.site import configuration_of
 from hdfsd.minicluster.processes import is_listening
 from hdfsd.wire.messages import client_namenode
 from tests.support.real.mini_cluster import PATIENT, MiniCluster, clusters
-from tests.support.real.releases import release_environment
+from tests.support.real.releases import LAST_RELEASE, release_environment
 from tests.support.waiting import wait_for
 from tests.system.witnesses import Watch, ask_active
 
 pytestmark = pytest.mark.system
 
-FIRST_RELEASE, RELEASE_BEFORE_LAST, LAST_RELEASE = "7ccf253", "8b43bf26", "3f9602a6"
+FIRST_RELEASE, RELEASE_BEFORE_LAST = "7ccf253", "8b43bf26"
 DATANODES = 3
 BLOCK_BYTES = 1 << 20
 PACKETS = 8
