@@ -318,6 +318,7 @@ sim-machines: $(READY)
 	$(BIN)/hdfsd sim --world roles --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
 	$(BIN)/hdfsd sim --world repeats --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
 	$(BIN)/hdfsd sim --world dns --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
+	$(BIN)/hdfsd sim --world strangers --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
 	$(BIN)/hdfsd sim --world old-copies --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
 	$(BIN)/hdfsd sim --world ways-back --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
 

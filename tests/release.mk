@@ -4,7 +4,7 @@
 RELEASE_TABLE ?= tests/release.tsv
 PARTS ?= %
 WORLDS := blocks cluster cluster-members directory dns journal machines majority members names \
-  old-copies pipelines repeats roles ways-back
+  old-copies pipelines repeats roles strangers ways-back
 SOAK_FOLDERS := $(patsubst %/,%,$(sort $(dir $(call marked,soak))))
 SOAK_JOBS := $(addprefix soak/,$(SOAK_FOLDERS))
 
