@@ -15,6 +15,7 @@ import logging
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
+from functools import partial
 
 from hdfsd.base.errors import HdfsdError, NotBuilt, QuorumLost, ServiceFailed, ensure
 from hdfsd.base.ids import TxId
@@ -42,6 +43,7 @@ from hdfsd.namenode.storage.image_lineage import load_lineage
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.reached_txid import SeenTxid
 from hdfsd.namenode.storage.way_back_marks import WayBackMarks
+from hdfsd.namenode.upgrade.peer_images import any_has_rollback_image
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
 from hdfsd.namenode.upgrade.rolling import RollingUpgrade
 from hdfsd.namespace.histories import OtherHistory
@@ -122,6 +124,7 @@ class Lifecycle:
         self._marks = WayBackMarks(disk, storage)
         self._clock = clock
         self._disk = disk
+        self._http = http
         self._monitors = monitors
         self.subordinates = subordinates
         self._tasks = Tasks(lambda error: self.retire(f"This NameNode is stopping: {error}"))
@@ -248,6 +251,9 @@ class Lifecycle:
             self._follower.on_caught_up()
             await self._transition(HAState.ACTIVE)
             return
+        peers = [peer.http for peer in self._settings.peers]
+        ask_peers = partial(any_has_rollback_image, self._http, peers)
+        self._tasks.start("rolled back", self.rolling_upgrade.forget_if_rolled_back(ask_peers))
         self._log.read_reached_txid()
         image_txid = self._state.applied_txid
         self._lineage.own = await load_lineage(self._disk, self._storage.image_dirs, image_txid)

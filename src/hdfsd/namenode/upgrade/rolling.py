@@ -130,6 +130,23 @@ class RollingUpgrade:
             createdRollbackImages=has_image,
         )
 
+    async def forget_if_rolled_back(self, peer_has_image: Callable[[], Awaitable[bool]]) -> None:
+        """Forgets the upgrade of the loaded image if no NameNode has a rollback image for it.
+
+        Hadoop's rollback only renames that image, which still records the upgrade. Hadoop then
+        ignores the record if it has no rollback image itself. That would also end a real upgrade
+        on a NameNode that was bootstrapped during it, so the other NameNodes are asked too.
+        """
+        if self._is_in_doubt() and not await peer_has_image() and self._is_in_doubt():
+            log.info("the image's rolling upgrade has ended, as no NameNode has a rollback image")
+            self._state.namespace.retained.rolling_upgrade_start_ms = None
+
+    def _is_in_doubt(self) -> bool:
+        info = self._state.info
+        # An upgrade from an older layout must stay, because only its finalization changes that.
+        is_from_image = self.in_progress and not self._start_txid
+        return is_from_image and not self.has_image and info == in_current_layout(info)
+
     # --- on the active NameNode ---
 
     async def prepare(

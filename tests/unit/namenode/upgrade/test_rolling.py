@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import fnmatch
+import json
 from dataclasses import replace
 from typing import Any
 
@@ -22,6 +23,7 @@ from hdfsd.image.load import load
 from hdfsd.namenode.state.state import new_namespace
 from hdfsd.namenode.upgrade import rolling_rollback
 from hdfsd.namenode.upgrade.rolling_rollback import MARKER, RollingRollback
+from hdfsd.ports.http import HttpRequest, HttpResponse
 from hdfsd.storage.upgrade_states import CURRENT
 from hdfsd.wire.messages import client_namenode as c
 from tests.support.fakes.small_namenode import (
@@ -90,6 +92,49 @@ def test_a_second_upgrade_gets_an_image_of_its_own() -> None:
         assert kept(two) > first
 
     on_virtual_time_with_two(story, **CATCH_UP_SOON)
+
+
+@pytest.mark.parametrize(
+    ("own", "peers_status", "goes_on"),
+    [
+        ("nothing", None, False),
+        ("nothing", {"createdRollbackImages": False}, False),
+        ("nothing", {"createdRollbackImages": True}, True),
+        ("rollback image", None, True),
+        ("old layout", None, True),
+        ("new upgrade", None, True),
+    ],
+)
+def test_an_upgrade_without_any_rollback_image_was_rolled_back(
+    own: str, peers_status: object, goes_on: bool
+) -> None:
+    """After Hadoop's rollback, the newest image still records the upgrade."""
+    beans: list[object] = []
+
+    async def jmx(_: HttpRequest) -> HttpResponse:
+        return HttpResponse(200, body=json.dumps({"beans": beans}).encode())
+
+    async def story(made: LivingNameNode) -> None:
+        upgrade = made.lifecycle.rolling_upgrade
+        made.state.namespace.retained.rolling_upgrade_start_ms = 1
+        if own == "rollback image":
+            await made.ports.disk.write_atomic(f"/name/{CURRENT}/fsimage_rollback_{0:019d}", b"")
+        if own == "old layout":
+            await as_of_hadoop_3_3(made)
+        await made.lifecycle.start()
+        await asyncio.sleep(10)
+        await made.ports.http_server.serve(made.settings.peers[0].http, jmx)
+        await asyncio.sleep(100)
+        assert upgrade.in_progress, "the other NameNode has been absent, and is now starting"
+        if own == "new upgrade":
+            await made.lifecycle.become_active()
+            await ask(made, c.FINALIZE)
+            await ask(made, c.START)
+        beans.append({"RollingUpgradeStatus": peers_status})
+        await asyncio.sleep(100)
+        assert upgrade.in_progress == goes_on
+
+    on_virtual_time(story, dfs__namenode__http_address__ns1__nn2="nn1:9871")
 
 
 def test_no_upgrade_begins_in_safe_mode_or_during_another_one() -> None:
