@@ -38,6 +38,8 @@ from tests.support.waiting import wait_for
 PATIENCE_S, FULL_S, PAUSE_S, WRITE_PAUSE_S = 60, 3, 6, 0.15
 """A pause outlasts the five seconds after which a NameNode stores its progress."""
 DISK_BYTES = 48 << 20
+LOG_END = 20_000
+"""The number of characters at the end of a log in which an excuse may find its evidence."""
 SETTINGS = COMMON | {
     "dfs.ha.tail-edits.period": "1s",
     "dfs.namenode.checkpoint.check.period": "1s",
@@ -89,9 +91,12 @@ class Operator:
             report(f"# {fault}, and is replaced: {reason}")
             self.excused.append(reason)
             self.kill(fault.daemon)
-            self.start(fault.daemon, TODAY)
-            if fault.daemon == self._state.active:
-                self.activate(fault.daemon)
+            if step.words[:2] == (fault.daemon, code):
+                step = Step(step.action, (fault.daemon, TODAY))
+            else:
+                self.start(fault.daemon, TODAY)
+                if fault.daemon == self._state.active:
+                    self.activate(fault.daemon)
             self._take(step, done, report)
 
     # Watching.
@@ -101,7 +106,7 @@ class Operator:
         for name in self._running:
             has_ended, log = not self._cluster.is_running(name), self._cluster.log(name)
             if has_ended:
-                raise Fault("has ended", name, log[-6000:])
+                raise Fault("has ended", name, log[-LOG_END:])
             if alarm := alarm_in(log):
                 raise Fault("raises a false alarm", name, alarm)
 
@@ -112,7 +117,7 @@ class Operator:
             result = holds()
             self._inspect()
             if not result and time.monotonic() > end_s:
-                raise Fault(failure, daemon, self._cluster.log(daemon)[-3000:])
+                raise Fault(failure, daemon, self._cluster.log(daemon)[-LOG_END:])
             return result
 
         return wait_for(failure, inspected, float("inf"))
@@ -123,7 +128,7 @@ class Operator:
         while (done := self._shell.run(*words, stdin=stdin)).code:
             self._inspect()
             if not (again and again in done.err) or time.monotonic() > end_s:
-                evidence = self._cluster.log(namenode)[-3000:] + done.err
+                evidence = self._cluster.log(namenode)[-LOG_END:] + done.err
                 raise Fault(f"refuses `{' '.join(words)}`", namenode, evidence)
             time.sleep(0.5)
         return done.out
@@ -202,7 +207,7 @@ class Operator:
     # Daemons.
 
     def _launch(self, name: str, code: str, *options: str) -> None:
-        cluster = self._cluster
+        cluster, self._running[name] = self._cluster, code
         cluster.kind_of[name] = HADOOP if code == HADOOP else HDFSD
         source = self._releases.get(code)
         cluster.environments[name] = {"PYTHONPATH": source} if source else {}
@@ -211,7 +216,8 @@ class Operator:
     def _run(self, name: str, code: str, option: str) -> None:
         self._launch(name, code, option, *UNATTENDED)
         if self._cluster.processes[name].wait():
-            raise Fault(f"{option} fails with {code}", evidence=self._cluster.log(name)[-3000:])
+            raise Fault(f"fails with {option}", name, self._cluster.log(name)[-LOG_END:])
+        del self._running[name]
 
     def format(self, code: str) -> None:
         self._run(NAMENODES[0], code, "-format")
@@ -222,7 +228,6 @@ class Operator:
 
     def start(self, name: str, code: str, *options: str) -> None:
         if name not in self._running:
-            self._running[name] = code
             self._launch(name, code, *options)
         try:
             self._cluster.wait_until_serving(name)
