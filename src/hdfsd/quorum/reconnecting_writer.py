@@ -269,13 +269,14 @@ class ReconnectingWriter:
     async def _next_writer(self, lost: QuorumLost) -> QuorumWriter:
         """Returns a new writer that is ready for the pending batches. Raises QuorumLost."""
         attempts, now_s = self._reconnection, asyncio.get_running_loop().time
+        stall_ms = self._writer.stall_ms or STALL_MS
         while True:
             if pause_s := attempts.take_pause_s(now_s()):
                 await asyncio.sleep(pause_s)
             if (left_ms := attempts.left_ms(now_s())) <= 0:
                 raise lost
             writer = self._make_writer()
-            writer.reached_txid = self._first_pending_txid - 1
+            writer.reached_txid, writer.stall_ms = self._first_pending_txid - 1, stall_ms
             try:
                 last = await writer.recover(successor_of=attempts.epoch, timeout_ms=left_ms)
                 if objection := self._written().objection_to(last, _lineage_of(writer)):
@@ -287,6 +288,7 @@ class ReconnectingWriter:
             except BaseException as error:  # noqa: BLE001 - `on_failure` raises most errors again
                 await writer.close()
                 attempts.on_failure(error, writer.promised_epoch)
+                stall_ms = attempts.stall_ms_after(stall_ms) if writer.has_stalled else stall_ms
             else:
                 return writer
         log.error("%s", objection)

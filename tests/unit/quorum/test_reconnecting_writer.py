@@ -6,16 +6,18 @@ import asyncio
 import socket
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from hdfsd.base.errors import QuorumLost
+from hdfsd.base.errors import IOFault, QuorumLost
 from hdfsd.base.ids import Epoch, TxId
 from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
 from hdfsd.quorum.writer import QuorumWriter
 from hdfsd.rpc.client import Waiter
+from tests.support.fakes.simulated_quorum import SILENT, Quorum, simulated
 from tests.support.real.journal_rig import SETTINGS, Rig, frames, play, read_all
 from tests.support.waiting import until
 
@@ -223,3 +225,23 @@ def test_a_writer_gives_up_when_a_recovery_keeps_transactions_of_its_predecessor
 
     asyncio.run(story())
     assert written == journals == []
+
+
+@simulated
+async def test_the_first_segment_after_a_loss_waits_for_no_silent_journal(quorum: Quorum) -> None:
+    writer = ReconnectingWriter(quorum.journal, PATIENCE_MS)
+    await writer.recover()
+    await writer.start_segment(TxId(1))
+    await writer.write(TxId(1), 1, frames(1, 1))
+    await quorum.start("123")
+    quorum.disturb("1", "start_log_segment", SILENT)
+    # The third journal can take part only in a further epoch.
+    quorum.disturb("3", "start_log_segment", partial(refuse_epoch, quorum, 2))
+    began_s = quorum.world.loop.time()
+    await writer.write(TxId(2), 1, frames(2, 2))
+    assert quorum.world.loop.time() - began_s < 10
+
+
+def refuse_epoch(quorum: Quorum, epoch: int) -> None:
+    if quorum.calls[-1][2].reqInfo.epoch == epoch:
+        raise IOFault("the test refuses this epoch")
