@@ -105,7 +105,7 @@ class Peer:
         finalized, highest, old_count = [], 0, len(rows) - self._sizes.compared_segments
         async for batch in in_steps(enumerate(rows), self._sizes):
             for place, row in batch:
-                first, last = row.startTxId, row.endTxId
+                first, last = TxId(row.startTxId), TxId(row.endTxId)
                 highest = max(highest, last)
                 if row.isInProgress:
                     continue
