@@ -52,7 +52,8 @@ class Images:
         self._disk = disk
         self._snapshots = snapshots
         self._tasks = tasks
-        self._saving = asyncio.Lock()
+        self.saving = asyncio.Lock()
+        """The lock that keeps a save from replacing or purging an image."""
         self._is_checking = False
         self.failed_directories = FailedDirectories(
             storage, disk, tasks, self._begin_segment, restore=settings.restore_directories
@@ -90,7 +91,7 @@ class Images:
         """Saves an image. The image of an active NameNode ends where a segment of the edit log
         ends, as in Hadoop's FSImage.saveNamespace: a SecondaryNameNode and a rollback work with
         whole segments. `purges_journal` is as in `purge`."""
-        async with self._saving:
+        async with self.saving:
             txid = await self._prepare()
             # Memory is copied before the next `await` that pauses: nothing changes in between.
             namespace = self._state.namespace

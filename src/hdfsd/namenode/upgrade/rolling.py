@@ -278,9 +278,12 @@ class RollingUpgrade:
 
     async def _keep(self, saved: SavedImage) -> SavedImage:
         namespace_id = self._state.info.storage.namespace_id
-        kept = await self._kept.keep(StoredImage(saved.txid, saved.path), namespace_id)
+        # A checkpoint may be saving the same transaction again, perhaps with other bytes.
+        async with self._images.saving:
+            kept = await self._kept.keep(StoredImage(saved.txid, saved.path), namespace_id)
         self._needs_image = False
-        return SavedImage(kept.txid, kept.path, saved.md5_hex, ROLLBACK_IMAGE)
+        digest = self._storage.stored_md5(kept.path)
+        return SavedImage(kept.txid, kept.path, digest, ROLLBACK_IMAGE)
 
     def _start(self, name: str, work: Callable[[], Awaitable[object]]) -> None:
         """Runs work whose failure must not end the NameNode."""

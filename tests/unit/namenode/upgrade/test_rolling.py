@@ -94,6 +94,18 @@ def test_a_second_upgrade_gets_an_image_of_its_own() -> None:
     on_virtual_time_with_two(story, **CATCH_UP_SOON)
 
 
+def test_a_checkpoint_of_the_same_transaction_does_not_prevent_the_rollback_image() -> None:
+    async def story(made: LivingNameNode) -> None:
+        images, upgrade = made.lifecycle.images, made.lifecycle.rolling_upgrade
+        saved = await images.save()
+        checkpoint = asyncio.ensure_future(images.save())
+        upgrade.keep(saved)
+        await checkpoint
+        await until(lambda: upgrade.has_image)
+
+    on_virtual_time(story)
+
+
 @pytest.mark.parametrize(
     ("own", "peers_status", "goes_on"),
     [
