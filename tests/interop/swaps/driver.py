@@ -25,6 +25,7 @@ from tests.interop.swaps.plan import (
     DAEMONS,
     HADOOP,
     JOURNALNODES,
+    LAST,
     NAMENODES,
     TODAY,
     Plan,
@@ -301,7 +302,14 @@ class Operator:
             self._ledger.begin_upgrade()
             self._admin("-rollingUpgrade", "prepare")
         standby = other_than(self._state.active)
-        self._wait(standby, "saves no image for a rollback", lambda: "Proceed" in query())
+
+        def has_image() -> bool:
+            # After a checkpoint at the same moment, the last release waits for the next segment.
+            if self._running[standby] == LAST and "try again later" in self._cluster.log(standby):
+                self._admin("-rollEdits")
+            return "Proceed" in query()
+
+        self._wait(standby, "saves no image for a rollback", has_image)
         self._ledger.have_rollback_image()
 
     def finalize(self) -> None:
