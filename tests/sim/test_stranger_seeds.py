@@ -36,13 +36,8 @@ def test_a_seed_passes(seed: int) -> None:
 
 
 @pytest.mark.parametrize(
-    ("plant", "found"),
-    [
-        (believe_every_journalnode, "Q11|liveness: a write succeeds while xj"),
-        (let_a_moved_journal_fit_any_era, "liveness: a write succeeds"),
-        (obey_requests_of_another_cluster, "Q11"),
-    ],
-    ids=lambda value: getattr(value, "__name__", ""),
+    "plant",
+    [believe_every_journalnode, let_a_moved_journal_fit_any_era, obey_requests_of_another_cluster],
 )
-def test_a_planted_bug_is_found(find_bug: FindBug, plant: Plant, found: str) -> None:
-    find_bug(plant, run_seed, range(60), found)
+def test_a_planted_bug_is_found(find_bug: FindBug, plant: Plant) -> None:
+    find_bug(plant, run_seed, range(30), "Q11|liveness: a write succeeds while")

@@ -45,7 +45,7 @@ def write_on_a_partly_restored_journal(patch: pytest.MonkeyPatch) -> None:
 
 def trust_every_era(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(eras, "era_at", lambda _: None)
-    patch.setattr(service, "era_at", lambda _: None)
+    patch.setattr(service, "reported_era", lambda _: None)
 
 
 @pytest.mark.parametrize("seed", soak_after(range(3), 1))

@@ -13,7 +13,7 @@ import asyncio
 from dataclasses import replace
 from functools import partial
 
-from hdfsd.base.ids import NamespaceInfo
+from hdfsd.base.ids import Epoch, NamespaceInfo
 from hdfsd.journal import layout
 from hdfsd.namenode.edits.shared_journal import open_journal
 from hdfsd.quorum.journal import QuorumJournal
@@ -34,8 +34,8 @@ OTHER = Layout(voters=("xn1", "xn2"), journalnodes=("xj1", "xj2", "xj3"))
 FORMER = Layout(voters=("fn1", "fn2"), journalnodes=("fj1", "fj2", "fj3"))
 VISITS = 3
 SYNC = {"dfs.journalnode.enable.sync": "true", "dfs.journalnode.sync.interval": "400"}
-STRANGER_EPOCHS = 1, 30
-"""The numbers of epochs that the strangers may have had, which are fewer and more than ours."""
+HIGH_EPOCH = Epoch(1000)
+"""An epoch that the cluster never reaches by itself. The strangers may have had it."""
 
 
 class _OtherCluster(Cluster):
@@ -70,6 +70,8 @@ class StrangerRun(ClusterRun):
                 await self._visit(number)
                 if (found := self._state_of_other()) != untouched:
                     raise Violation(f"Q11: the other cluster went from {untouched} to {found}")
+                if _highest_promise(self.cluster) > HIGH_EPOCH:
+                    raise Violation("Q11: the cluster has adopted the epoch of a stranger")
         finally:
             for task in self._tasks:
                 task.cancel()
@@ -92,19 +94,18 @@ class StrangerRun(ClusterRun):
             raise process.outcome
 
     async def _use_epochs(self, cluster: Cluster, process: Process) -> None:
-        for left in reversed(range(self._dice.pick(STRANGER_EPOCHS))):
-            journal = open_journal(cluster.settings_of(process), cluster.info, process, USER)
-            assert isinstance(journal, QuorumJournal)
-            await journal.recover()
-            if cluster is self._former and not left:
-                await journal.mark_moved("")
-                await asyncio.sleep(0.05)  # The mark reaches the slowest JournalNode too.
-            await journal.close()
+        journal = open_journal(cluster.settings_of(process), cluster.info, process, USER)
+        assert isinstance(journal, QuorumJournal)
+        if self._dice.chance(0.7):
+            await journal.continue_epochs(HIGH_EPOCH)
+        await journal.recover()
+        if cluster is self._former:
+            await journal.mark_moved("")
+            await asyncio.sleep(0.05)  # The mark reaches the slowest JournalNode too.
+        await journal.close()
 
     def _state_of_other(self) -> tuple[list[str], int]:
-        """Returns the active NameNodes of the other cluster, and its highest promise."""
-        path, platters = f"{JOURNAL_DIR}/{layout.LAST_PROMISED_EPOCH}", self._other.checker.platters
-        return self._other.actives(), max(int(one.durable(path) or 0) for one in platters.values())
+        return self._other.actives(), _highest_promise(self._other)
 
     async def _visit(self, number: int) -> None:
         """Lets a stranger have the name of one machine for a while."""
@@ -129,6 +130,11 @@ class StrangerRun(ClusterRun):
             repair()
         cluster.power_on(name)
         await asyncio.sleep(1)
+
+
+def _highest_promise(cluster: Cluster) -> int:
+    path = f"{JOURNAL_DIR}/{layout.LAST_PROMISED_EPOCH}"
+    return max(int(one.durable(path) or 0) for one in cluster.checker.platters.values())
 
 
 def run_seed(seed: int, *, watch: Watch | None = None) -> SeedResult:
