@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
 from collections.abc import Callable
 
 from hdfsd.base.errors import IOFault, LinkError
@@ -18,6 +19,8 @@ log = logging.getLogger(__name__)
 
 SILENCE_S = 0.5
 """How long a peer may send nothing if its segment is no longer wanted."""
+RESTARTS_S = 2, 8
+"""The silences after which a download is started again, before the time-out applies."""
 
 
 class Downloader:
@@ -76,17 +79,28 @@ class Downloader:
     async def _download_while_wanted(
         self, url: str, file: AppendFile, is_wanted: Callable[[], bool]
     ) -> FrameScanner:
-        download = asyncio.ensure_future(self._download(url, file))
-        try:
-            while not download.done():
-                size_bytes = file.size()
-                await asyncio.wait([download], timeout=SILENCE_S)
-                if not download.done() and file.size() == size_bytes and not is_wanted():
-                    raise IOFault(f"{url}: the peer is silent, and a later epoch is waiting")
-            return download.result()
-        finally:
-            if download.cancel():
-                await asyncio.gather(download, return_exceptions=True)
+        """Starts again if the peer stays silent. Its machine may have restarted, which nothing
+        shows on a connection that only receives."""
+        for limit_s in (*RESTARTS_S, math.inf):
+            download, silent_s = asyncio.ensure_future(self._download(url, file)), 0.0
+            try:
+                while not download.done() and silent_s < limit_s + self._longest_pause_s(file):
+                    size_bytes = file.size()
+                    await asyncio.wait([download], timeout=SILENCE_S)
+                    silent_s = silent_s + SILENCE_S if file.size() == size_bytes else 0
+                    if silent_s and not download.done() and not is_wanted():
+                        raise IOFault(f"{url}: the peer is silent, and a later epoch is waiting")
+                if download.done():
+                    break
+            finally:
+                if download.cancel():
+                    await asyncio.gather(download, return_exceptions=True)
+            file.truncate(0)
+        return download.result()
+
+    def _longest_pause_s(self, file: AppendFile) -> float:
+        """Returns how long the limit of the bandwidth may hold a download up at present."""
+        return file.size() / self._bandwidth if self._bandwidth > 0 else 0
 
     async def _download(self, url: str, file: AppendFile) -> FrameScanner:
         timeout_ms = self._timeout_ms

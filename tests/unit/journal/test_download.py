@@ -27,12 +27,14 @@ async def download(
     pause_s: float = 0,
     bandwidth: int = 0,
     is_wanted: bool = True,
+    dead_connections: int = 0,
 ) -> bytes:
     """Returns the durable copy of a reply that arrives in pieces of 100 bytes."""
 
     async def chunks() -> AsyncIterator[bytes]:
+        is_dead = http.request.await_count <= dead_connections
         for offset in range(0, len(data), 100):
-            await pause(pause_s)
+            await pause(60 if is_dead and offset else pause_s)
             yield data[offset : offset + 100]
 
     headers = {"content-length": str(len(data) - surplus)}
@@ -68,6 +70,12 @@ async def test_only_the_requested_transactions_are_kept(quorum: Quorum) -> None:
         with pytest.raises(IOFault, match=text):
             await download(quorum, **options)
         assert not quorum.client.disk.exists(PATH)
+
+
+@simulated
+async def test_a_download_from_a_machine_that_has_restarted_begins_again(quorum: Quorum) -> None:
+    assert await download(quorum, dead_connections=1) == WHOLE
+    assert quorum.world.loop.time() < 5
 
 
 @simulated
