@@ -39,7 +39,7 @@ def control(options: ShellOptions) -> int:
     """Starts, stops or checks the daemon that `options.rest` names. Raises ConfigError or
     OSError."""
     command = options.rest[0]
-    environment = _environment(options.directory or os.environ.get("HADOOP_CONF_DIR"), command)
+    environment = _environment(options.directory or os.environ.get("HADOOP_CONF_DIR"), options)
     name = f"hadoop-{environment['HADOOP_IDENT_STRING']}-{command}"
     pid_file = Path(environment.get("HADOOP_PID_DIR") or "/tmp", f"{name}.pid")
     if options.daemon_mode == "start":
@@ -52,12 +52,14 @@ def control(options: ShellOptions) -> int:
     return _stop(command, pid_file, _number(environment, "HADOOP_STOP_TIMEOUT", 5))
 
 
-def _environment(conf_dir: str | None, command: str) -> dict[str, str]:
+def _environment(conf_dir: str | None, options: ShellOptions) -> dict[str, str]:
     """Returns the daemon's environment, with the defaults of Hadoop's scripts."""
-    variables = script_variables(conf_dir, command)
+    variables = script_variables(conf_dir, command := options.rest[0])
     whole = {name: value for name, value in variables.items() if name.startswith("HADOOP_")}
     others = {name: value for name, value in variables.items() if name not in whole}
-    found = os.environ | whole | added_protections(others, command)
+    found = os.environ | whole
+    if options.daemon_mode == "start":
+        found |= added_protections(others, command)
     defaults = {
         "HADOOP_IDENT_STRING": system_user(),
         "HADOOP_LOG_DIR": os.path.join(found.get("HADOOP_HOME") or sys.prefix, "logs"),

@@ -15,7 +15,7 @@ from glob import glob
 from pathlib import Path
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.base.java_options import COMMAND_VARIABLE, PROTECTIONS, has_options, protections_in
+from hdfsd.base.java_options import COMMAND_VARIABLE, has_options, protections_in
 from hdfsd.io.java_properties import with_option_files
 
 _FUNCTIONS = r"""
@@ -37,6 +37,12 @@ for _name in LOG_DIR LOGFILE NICENESS STOP_TIMEOUT PID_DIR ROOT_LOGGER IDENT_STR
   if [[ ${!_former-} ]]; then printf -v "HADOOP_$_name" %s "${!_former}"; fi
 done
 """
+_NEEDED = (
+    *("zookeeper.", "java.security.auth.", "java.security.krb5.", "javax.net.ssl."),
+    *("javax.security.", "jdk.tls.", "https.protocols", "https.cipherSuites", "com.sun.jndi."),
+    "com.sun.net.ssl.",
+)
+"""The beginnings of the properties for TLS, Kerberos and JAAS, without which no daemon may run."""
 _END = 'export "${!HADOOP_@}" "${!HDFS_@}" _name; printf "\\0"; exec /usr/bin/env -0'
 
 
@@ -141,7 +147,7 @@ def adopt_protections(conf_dir: str | None, command: str) -> None:
     try:
         for script in scripts if os.geteuid() == 0 else ():
             if script.stat().st_uid != 0:  # Its owner would gain the rights of root.
-                raise ConfigError(f"root does not run {script}, which belongs to another user")
+                raise ConfigError(f"root does not run {script}: make root its owner")
         variables = script_variables(conf_dir, command, quiet=True)
         os.environ.update(added_protections(variables, command))
     except (ConfigError, OSError) as error:
@@ -154,5 +160,5 @@ def _mentions_protection(script: Path) -> bool:
     with suppress(OSError):
         lines = (line.strip() for line in os.fsdecode(script.read_bytes()).splitlines())
         text = "\n".join(line for line in lines if not line.startswith("#"))
-        return any(f"-D{start}" in text for start in PROTECTIONS)
+        return any(f"-D{start}" in text for start in _NEEDED)
     return False

@@ -109,7 +109,8 @@ def other_cluster(cluster: Cluster) -> Iterator[Finding]:
                     name,
                     f"it belongs to cluster {other}, but {service.title} belongs to {cluster_id}",
                     "correct its address or its directories. A NameNode without a namespace of its"
-                    " own gets the right one with `hdfsd namenode -bootstrapStandby`",
+                    " own gets the right one with `hdfsd namenode -bootstrapStandby`, and an empty"
+                    " JournalNode with `hdfsd prepare journalnode`",
                 )
 
 

@@ -341,7 +341,7 @@ def journalnode_behind(cluster: Cluster) -> Iterator[Finding]:
             yield warning(
                 name,
                 f"the active NameNode sends it no edits: {excluded}",
-                "it takes part again from the next segment on; if not, its log says why",
+                "once the cause is gone, it takes part from the next segment on; see also its log",
             )
         elif lag_txns > 0 and (lag_ms > LAG_MS_MAX or _stands_still(cluster, node)):
             yield warning(

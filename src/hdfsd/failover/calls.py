@@ -15,7 +15,7 @@ from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client import RpcClient
 from hdfsd.rpc.intended_host import meant_for, wrong_address
-from hdfsd.storage.journal_members import MISSES_JOURNALS, NAMESPACE, details_in, namespace_of
+from hdfsd.storage.journal_members import MISSES_JOURNALS, details_in, namespace_of, storage_in
 from hdfsd.wire.integers import uint32
 from hdfsd.wire.messages import Message, generic_refresh, ha_service, zkfc
 from hdfsd.wire.services import GENERIC_REFRESH_PROTOCOL, HA_SERVICE_PROTOCOL, ZKFC_PROTOCOL
@@ -218,14 +218,13 @@ class RpcHaClient(_RpcCaller):
     async def status(self, *, deadline_ms: int) -> ServiceStatus:
         request = ha_service.GetServiceStatusRequestProto()
         answer = await self._call("getServiceStatus", request, deadline_ms)
-        details = details_in(answer)
-        if self._is_local and (text := details.get(NAMESPACE)):
-            self._factory.storage = StorageInfo.parse_colon_form(text)
+        if self._is_local:
+            self._factory.storage = storage_in(answer) or self._factory.storage
         return ServiceStatus(
             ServiceState(answer.state),
             answer.readyToBecomeActive,
             answer.notReadyReason,
-            bool(details.get(MISSES_JOURNALS)),
+            bool(details_in(answer).get(MISSES_JOURNALS)),
         )
 
     async def monitor_health(self, *, deadline_ms: int) -> None:

@@ -199,8 +199,8 @@ class Fencer:
                 ServiceState.STANDBY, self._source, deadline_ms=self._plan.graceful_fence_timeout_ms
             )
         except OtherCluster as error:
-            # Ours is not there, and a fencing method would hit the stranger. Only with a shared
-            # directory could ours still write from elsewhere.
+            # Our NameNode is not at this address, and a fencing method would hit the stranger.
+            # Only in a shared directory could our NameNode still write from another address.
             log.warning("%s", error)
             if self._plan.shares_directory:
                 raise FencingFailed(f"Unable to fence {describe(namenode)}: {error}") from error

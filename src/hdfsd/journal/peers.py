@@ -78,7 +78,7 @@ class Peer:
         )
         # The protocol between JournalNodes lacks the calls of the check.
         self._inter.vet = lambda _: self._vet()
-        self._check = StrangerCheck(address, journal_id, storage)
+        self._check = StrangerCheck(journal_id, storage)
 
     async def _vet(self) -> None:
         await self._check(partial(self._quorum.call, deadline_ms=self._timeout_ms))

@@ -27,7 +27,6 @@ from hdfsd.storage.journal_members import (
     JournalSize,
     attach,
     details_in,
-    namespace_of,
     with_identity,
     with_lineage,
     with_size,
@@ -184,7 +183,7 @@ class JournalService:
         def answer(journal: HostedJournal) -> qjournal.GetJournalCTimeResponseProto:
             storage = journal.acceptor.check_formatted()
             reply = qjournal.GetJournalCTimeResponseProto(resultCTime=storage.ctime_ms)
-            return attach(reply, None, {NAMESPACE: namespace_of(storage)})
+            return attach(reply, None, {NAMESPACE: storage.colon_form()})
 
         return self._ask(request.jid, answer)
 

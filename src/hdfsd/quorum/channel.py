@@ -168,7 +168,7 @@ class JournalChannel:
         self._client = RpcClient(
             network, address, QJOURNAL_PROTOCOL, user=user, dice=dice, limits=LIMITS
         )
-        self._client.vet = StrangerCheck(address, journal_id, storage)
+        self._client.vet = StrangerCheck(journal_id, storage)
         self._network = network
         self._queue_bytes_max = queue_bytes_max
         self._write_ms = write_ms

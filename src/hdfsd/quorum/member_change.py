@@ -24,7 +24,14 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, TypeVar
 
-from hdfsd.base.errors import IOFault, LinkError, NoSuchMethod, QuorumLost, RemoteFault
+from hdfsd.base.errors import (
+    IOFault,
+    LinkError,
+    NoSuchMethod,
+    OtherCluster,
+    QuorumLost,
+    RemoteFault,
+)
 from hdfsd.base.ids import Address, TxId
 from hdfsd.quorum import member_plan
 from hdfsd.quorum.channels import Repeatable, Replies
@@ -185,7 +192,11 @@ class _Change:
         votes = await channels.collect(replies, timeout_ms, until=is_enough)
         if is_first:
             await channels.collect_more(votes, replies, LEAVING_MS)
-        for name in votes.failures:
+        for name, why in votes.failures.items():
+            if isinstance(replies[name].exception(), OtherCluster) and name in map(
+                str, record.target
+            ):
+                raise IOFault(f"{name} can't join: {why}")
             if isinstance(replies[name].exception(), NoSuchMethod):
                 raise IOFault(
                     f"{name} is a JournalNode of Hadoop or of an older hdfsd, which can't store the"

@@ -94,7 +94,7 @@ class SeatSearch:
         client = RpcClient(
             self.network, unasked.address, QJOURNAL_PROTOCOL, user=self.user, dice=self.dice
         )
-        client.vet = StrangerCheck(unasked.address, self.journal.journal_id, self.storage)
+        client.vet = StrangerCheck(self.journal.journal_id, self.storage)
         try:
             request = qjournal.IsFormattedRequestProto(jid=jid)
             answer = await client.call("isFormatted", request, deadline_ms=self.answer_ms)

@@ -14,9 +14,10 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from hdfsd.base.errors import OtherCluster, RemoteFault
-from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo
+from hdfsd.base.ids import NamespaceInfo, StorageInfo
+from hdfsd.config.nameservices import SHARED_EDITS
 from hdfsd.rpc.client import Ask
-from hdfsd.storage.journal_members import NAMESPACE, details_in, namespace_of
+from hdfsd.storage.journal_members import namespace_of, storage_in
 from hdfsd.wire.messages import qjournal
 from hdfsd.wire.storage_info import namespace_message
 
@@ -26,11 +27,9 @@ _MISMATCHES = ("Incompatible namespaceID", "Incompatible clusterID")
 class StrangerCheck:
     """The check of the JournalNode at one address. An instance serves as `RpcClient.vet`."""
 
-    def __init__(
-        self, address: Address, journal_id: str, own: Callable[[], StorageInfo | None]
-    ) -> None:
+    def __init__(self, journal_id: str, own: Callable[[], StorageInfo | None]) -> None:
         """`own` returns the storage of this cluster, or None if any JournalNode will do."""
-        self._address, self._own = address, own
+        self._own = own
         self._jid = qjournal.JournalIdProto(identifier=journal_id)
         self._refused: tuple[StorageInfo, int, str] | None = None
         """The own storage, the stranger's creation time and the words of the last refusal."""
@@ -44,15 +43,20 @@ class StrangerCheck:
             answer = await ask(
                 "getJournalCTime", qjournal.GetJournalCTimeRequestProto(jid=self._jid)
             )
-            if found := details_in(answer).get(NAMESPACE):
-                why = "" if found == namespace_of(own) else f"it has namespace {found}"
+            if (theirs := storage_in(answer)) is not None:
+                found, wanted = namespace_of(theirs), namespace_of(own)
+                why = "" if found == wanted else f"it has namespace {found} instead of {wanted}"
             else:
                 why = await self._compare_unnamed(ask, own, answer.resultCTime)
             if why:
-                raise OtherCluster(f"{self._address} belongs to another cluster: {why}")
+                raise OtherCluster(
+                    f"this JournalNode belongs to another cluster: {why}. Correct its address in"
+                    f" {SHARED_EDITS}, or replace its directory"
+                )
 
     async def _compare_unnamed(self, ask: Ask, own: StorageInfo, ctime_ms: int) -> str:
-        """Returns the difference, or "". Hadoop logs each refusal, so it is not asked again."""
+        """Returns the difference, or "". A stranger that is known gets no further proposal,
+        because Hadoop logs each one."""
         if ctime_ms and ctime_ms == own.ctime_ms:
             return ""
         if ctime_ms and self._refused and self._refused[:2] == (own, ctime_ms):

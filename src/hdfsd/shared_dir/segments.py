@@ -149,7 +149,8 @@ def readable(segments: Sequence[SegmentFile], end: DurableEnd) -> list[SegmentIn
 
 
 def is_discarded(end: DurableEnd, names: Iterable[str]) -> bool:
-    """Returns whether a rollback has discarded the recorded end. Hadoop's leaves the record."""
+    """Returns whether a rollback has discarded the recorded end. Hadoop's rollback does not
+    change `committed-txid`."""
     discarded = (files.parse_segment(n.removesuffix(_TRASH)) for n in names if n.endswith(_TRASH))
     return any(one and one.first_txid <= end.last_txid <= (one.last_txid or 0) for one in discarded)
 

@@ -202,6 +202,12 @@ def details_in(message: Message) -> dict[str, Any]:
     return _read(message, DETAILS_FIELD) or {}
 
 
+def storage_in(answer: Message) -> StorageInfo | None:
+    """Returns the storage that a daemon names in its answer, or None if it is Hadoop's."""
+    text = details_in(answer).get(NAMESPACE)
+    return StorageInfo.parse_colon_form(text) if isinstance(text, str) else None
+
+
 OWN_IDENTITY = re.compile("[0-9a-f]{16}")
 """The identity that a JournalNode reports. Hadoop's are known only by their addresses."""
 SOURCE_PARAMETER = "source"

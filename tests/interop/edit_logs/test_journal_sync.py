@@ -158,7 +158,7 @@ def test_a_stranger_is_recognised_and_left_alone(
 
         def check(**fields: Any) -> None:
             own = replace(NAMESPACE.storage, **fields)
-            asyncio.run(StrangerCheck(nodes.address("jn0"), JID, lambda: own)(ask))
+            asyncio.run(StrangerCheck(JID, lambda: own)(ask))
 
         check()
         check(ctime_ms=5)

@@ -66,8 +66,11 @@ def test_a_failing_script_stops_a_command_only_if_it_has_protections(
 def test_root_runs_no_script_of_another_user(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    (script := tmp_path / "hadoop-env.sh").write_text("HADOOP_OPTS=-Djavax.a=1\n")
+    (script := tmp_path / "hadoop-env.sh").write_text("HADOOP_OPTS=-Djavax.net.ssl.a=1\n")
     os.chown(script, os.getuid() or 4321, -1)
     monkeypatch.setattr(os, "geteuid", lambda: 0)
     with pytest.raises(ConfigError, match="root does not run"):
         adopt_protections(str(tmp_path), "prepare")
+    script.write_text("HADOOP_OPTS='-Dcom.sun.management.jmxremote -Djava.security.egd=file:/a'\n")
+    adopt_protections(str(tmp_path), "prepare")
+    assert "jmxremote" not in os.environ.get("HADOOP_OPTS", "")

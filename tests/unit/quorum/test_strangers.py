@@ -9,7 +9,7 @@ from dataclasses import replace
 import pytest
 
 from hdfsd.base.errors import IOFault, OtherCluster
-from hdfsd.base.ids import Address, Epoch, TxId
+from hdfsd.base.ids import Epoch, TxId
 from hdfsd.quorum.strangers import StrangerCheck
 from hdfsd.sim.journals import INFO
 from hdfsd.wire.messages import Message, qjournal
@@ -77,7 +77,7 @@ def test_hadoops_journalnode_is_known_by_its_time_or_its_refusal(
         assert request.epoch == 0
         raise IOFault(refusal)
 
-    check = StrangerCheck(Address("jn1", 8485), "ns", lambda: INFO.storage)
+    check = StrangerCheck("ns", lambda: INFO.storage)
     for _ in range(2):
         with pytest.raises(OtherCluster) if is_stranger else nullcontext():
             asyncio.run(check(ask))

@@ -36,6 +36,7 @@ from hdfsd.quorum.listing import list_segments
 from hdfsd.rpc.client import RpcClient
 from hdfsd.shared_dir.segments import COMMITTED, DurableEnd
 from hdfsd.storage import version_file
+from hdfsd.storage.journal_members import storage_in
 from hdfsd.web.metrics.jmx_client import read_bean
 from hdfsd.wire.messages import qjournal
 from hdfsd.wire.services import QJOURNAL_PROTOCOL
@@ -287,6 +288,9 @@ async def _read_with(
     state = await client.call(
         "getJournalState", qjournal.GetJournalStateRequestProto(jid=jid), deadline_ms=REQUEST_MS
     )
+    created = await client.call(
+        "getJournalCTime", qjournal.GetJournalCTimeRequestProto(jid=jid), deadline_ms=REQUEST_MS
+    )
     manifest = await list_segments(
         partial(client.call, "getEditLogManifest", deadline_ms=REQUEST_MS),
         qjournal.GetEditLogManifestRequestProto(jid=jid, sinceTxId=0, inProgressOk=True),
@@ -318,6 +322,7 @@ async def _read_with(
     return JournalContent(
         journal,
         formatted=True,
+        storage=storage_in(created),
         promised=Epoch(state.lastPromisedEpoch),
         writer_epoch=Epoch(numbers["LastWriterEpoch"]) if "LastWriterEpoch" in numbers else None,
         committed_txid=TxId(committed) if committed is not None and committed > 0 else None,

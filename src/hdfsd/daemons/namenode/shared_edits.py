@@ -291,7 +291,9 @@ class _Move:
         """Formats the journal if the user agrees. `begin` is called before the first change."""
         existing = ["the shared edits"] if await journal.has_data() else []
         if existing:
-            await _refuse_loss(journal, last_txid)
+            # Unlike those of the format, these connections reach only this cluster's JournalNodes.
+            async with self._opened() as own:
+                await _refuse_loss(own, last_txid)
         if not may_destroy(existing, self._options):
             return False
         if begin is not None:

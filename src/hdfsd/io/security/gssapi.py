@@ -289,7 +289,8 @@ class Credentials:
     ) -> None:
         """`store` has MIT's keys `ccache`, `client_keytab` or `keytab`. Without a principal, a
         client is the owner of the cache, and a server accepts all keys of its keytab. `action`
-        begins the text of an error. `with_spnego` makes the library repeat a refused login once."""
+        begins the text of an error. `with_spnego` lets the credentials serve HTTP too, but the
+        library then sends a refused login twice."""
         ffi, lib = _loaded()
         name = None if principal is None else _name(principal, action)
         texts = [ffi.new("char[]", os.fsencode(text)) for item in store.items() for text in item]

@@ -112,7 +112,8 @@ class CachedTickets:
         return gssapi.Credentials(gssapi.INITIATE, None, store, _LOG_IN)
 
     def _left_s(self) -> int:
-        """Returns the time until the cache's ticket expires. This postpones a due renewal."""
+        """Returns the time until the cache's ticket expires. As a side effect, the library
+        then postpones a renewal that is due."""
         try:
             return _without_keys(self._cache, _LOG_IN).lifetime_s()
         except KerberosFailed:

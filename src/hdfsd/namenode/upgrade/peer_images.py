@@ -15,7 +15,8 @@ from hdfsd.ports.http import HttpClient
 log = logging.getLogger(__name__)
 
 PAGE = "/jmx?qry=Hadoop:service=NameNode,name=NameNodeInfo"
-"""Only this bean has the answer on a standby too. Hadoop does not serve a null attribute alone."""
+"""Only this bean has the answer on a standby too. It is read whole, because Hadoop refuses a query
+for a single attribute whose value is null."""
 PAGE_BYTES_MAX = 64 << 20
 TIMEOUT_MS = 10_000
 PAUSE_MIN_S, PAUSE_MAX_S = 1, 60
