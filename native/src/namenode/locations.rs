@@ -181,7 +181,9 @@ impl<'py> Locator<'py> {
         }
         let writer = tree.open_files.get(row)?;
         // Python decides whether a file still grows in a snapshot, which an xattr may say.
-        require(target.snapshot.is_none() || (writer.is_none() && tree.xattrs.get(row)?.is_none()))?;
+        require(
+            target.snapshot.is_none() || (writer.is_none() && tree.xattrs.get(row)?.is_none()),
+        )?;
         file.is_open = writer.is_some();
         match (writer, blocks.last()) {
             (Some(writer), Some(last)) if attr!(writer.last_open).is_truthy()? => {
