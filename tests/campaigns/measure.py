@@ -41,6 +41,7 @@ WORLDS = (
     "cluster-members",
     "dns",
     "repeats",
+    "strangers",
 )
 """The simulator's worlds that have NameNodes."""
 WEIGHTS = dict.fromkeys(CAMPAIGNS, 8) | dict.fromkeys(WORLDS, 1) | {"blocks": 4}

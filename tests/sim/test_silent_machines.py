@@ -40,6 +40,7 @@ def test_a_stream_goes_on_with_two_replicas_and_pauses_once(position: int, how: 
             with stage.within(PAUSE_S):
                 writer.write(DATA)
                 writer.flush(sync=False)
+        stage.client.threads.sleep(0.1)  # The close has waited for the report of only one replica.
         assert len(stage.located("/f").lastBlock.locs) == 2
         with stage.within(NO_PAUSE_S):
             stage.write("/next")

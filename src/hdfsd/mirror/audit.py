@@ -75,6 +75,9 @@ class Audit:
 
     def _has_same_status(self, path: str, one: FileStatus | None, other: FileStatus | None) -> bool:
         may_grow = one is not None and self.growing.has(self.source / path, one)
+        if one and other and not (may_grow or one.is_directory) and one.length < other.length:
+            # A file that was open when it left the tree is longer than its snapshot lists it.
+            may_grow = other.length <= (self.source / path).handle.readable_length(one)
         return have_same_status(one, other, may_grow=may_grow)
 
     def _is_beginning(self, path: str, status: FileStatus) -> bool:

@@ -177,7 +177,7 @@ def test_formatting_needs_the_new_site_file(changed: ChangingCluster, is_outdate
     changed.start("nn1", "jn5")
     changed.activate("nn1")
     changed.hdfsd("dfs", "-mkdir", "/before")
-    assert "belongs to namespace" in refusal(changed, "add", "jn0", "jn1")
+    assert "belongs to another cluster" in refusal(changed, "add", "jn0", "jn1")
     changed.hdfsd("journal", "replace", "jn2", "jn5")
     changed.hdfsd("dfs", "-mkdir", "/after")
 
