@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.errors import FileNotFound
 from hdfsd.client.new_file import NewFile
 from hdfsd.copying import tree_copy
 from hdfsd.copying.handles import HdfsHandle
@@ -223,7 +224,10 @@ def test_a_second_run_continues_a_killed_one(
     slowly = [*line.split(), "-m", "1", "-bandwidth", "0.01"]
 
     def is_at_the_last_file() -> bool:
-        names = [path for path, _ in top.walk() if not path.startswith("src")]
+        try:
+            names = [path for path, _ in top.walk() if not path.startswith("src")]
+        except FileNotFound:
+            return False  # The copy has just removed the directory in which it parks renamed files.
         return all(any(part in name for name in names) for part in ("[x]", "sub/.distcp.tmp"))
 
     with Process(slowly, tmp_path / "log", env=hdfs_cluster.env, fork=True) as process:
