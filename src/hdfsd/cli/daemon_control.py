@@ -39,7 +39,7 @@ def control(options: ShellOptions) -> int:
     """Starts, stops or checks the daemon that `options.rest` names. Raises ConfigError or
     OSError."""
     command = options.rest[0]
-    environment = _environment(options.directory or os.environ.get("HADOOP_CONF_DIR"), options)
+    environment = _environment(options)
     name = f"hadoop-{environment['HADOOP_IDENT_STRING']}-{command}"
     pid_file = Path(environment.get("HADOOP_PID_DIR") or "/tmp", f"{name}.pid")
     if options.daemon_mode == "start":
@@ -52,9 +52,10 @@ def control(options: ShellOptions) -> int:
     return _stop(command, pid_file, _number(environment, "HADOOP_STOP_TIMEOUT", 5))
 
 
-def _environment(conf_dir: str | None, options: ShellOptions) -> dict[str, str]:
+def _environment(options: ShellOptions) -> dict[str, str]:
     """Returns the daemon's environment, with the defaults of Hadoop's scripts."""
-    variables = script_variables(conf_dir, command := options.rest[0])
+    command = options.rest[0]
+    variables = script_variables(options.directory or os.environ.get("HADOOP_CONF_DIR"), command)
     whole = {name: value for name, value in variables.items() if name.startswith("HADOOP_")}
     others = {name: value for name, value in variables.items() if name not in whole}
     found = os.environ | whole

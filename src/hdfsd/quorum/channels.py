@@ -464,7 +464,8 @@ class JournalChannels:
     ) -> Tally[Any]:
         """Counts replies until a quorum of the membership has answered or no longer can, until
         `gives_up` returns true, or until `unless` is done. If the request has a name `what`, a long
-        wait is logged. While `may_heal` returns true, a majority of failures is asked again."""
+        wait is logged. While `may_heal` returns true, the count goes on even if a majority has
+        failed."""
         late_ms = self.clock.now_ms() + LONG_WAIT_MS
         log_at_ms = late_ms if what else None
 

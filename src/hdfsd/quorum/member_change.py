@@ -193,11 +193,10 @@ class _Change:
         if is_first:
             await channels.collect_more(votes, replies, LEAVING_MS)
         for name, why in votes.failures.items():
-            if isinstance(replies[name].exception(), OtherCluster) and name in map(
-                str, record.target
-            ):
+            error = replies[name].exception()
+            if isinstance(error, OtherCluster) and name in map(str, record.target):
                 raise IOFault(f"{name} can't join: {why}")
-            if isinstance(replies[name].exception(), NoSuchMethod):
+            if isinstance(error, NoSuchMethod):
                 raise IOFault(
                     f"{name} is a JournalNode of Hadoop or of an older hdfsd, which can't store the"
                     " membership: run this release there first"

@@ -277,8 +277,8 @@ async def begin_era(channels: JournalChannels, *, is_rewritten: bool) -> None:
 
 
 async def continue_epochs(channels: JournalChannels, epoch: Epoch) -> None:
-    """Makes freshly formatted journals promise the last epoch of the journal that they replace. If
-    a JournalNode that has missed the move turns up among them, its epochs outrank none (Q11)."""
+    """Makes freshly formatted journals promise the last epoch of the journal that they replace. New
+    epochs are then higher than those of any JournalNode that has missed the move (Q11)."""
     replies, timeout_ms = _send_proposal(channels, epoch), channels.settings.new_epoch_ms
     await channels.wait_for_majority(f"newEpoch({epoch})", replies, timeout_ms)
 

@@ -58,8 +58,9 @@ async def ask_last_txid(channels: JournalChannels, timeout_ms: int) -> int | Non
         if not channels.voters.is_quorum(votes.answers):
             return None
         reported = _reported(votes, LAST_TXID)
-        is_hadoops = (j not in reported and one.isFormatted for j, one in votes.answers.items())
-        return 0 if any(is_hadoops) else max(reported.values(), default=0)
+        if any(one.isFormatted and j not in reported for j, one in votes.answers.items()):
+            return 0
+        return max(reported.values(), default=0)
 
     try:
         return await channels.following(ask)

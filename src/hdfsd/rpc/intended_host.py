@@ -1,8 +1,8 @@
 """Core. Keeps a daemon from obeying a request that was meant for the former owner of its address.
 
 While the name service fails, callers use the last good address of a name. A request about the HA
-state then names the host that it is meant for, in a field that Hadoop ignores. It always names the
-caller's namespace, because a site file may list a machine that belongs to another cluster by now.
+state then names the host that it is meant for, in a field that Hadoop ignores. A request can also
+name the caller's namespace, because a site file may list a machine that has joined another cluster.
 """
 
 from __future__ import annotations

@@ -90,7 +90,7 @@ class Lineage:
     """Whether a writer or a majority has contradicted this copy, and none has agreed since."""
     proposals: tuple[Proposal, ...] = ()
     images: tuple[str, ...] = ()
-    """In the file of a name directory, the digests of the images whose past this is."""
+    """A name directory lists here the digests of the images that this lineage describes."""
 
     def __bool__(self) -> bool:
         return bool(self.timelines)
