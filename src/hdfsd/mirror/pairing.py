@@ -7,10 +7,11 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 
-from hdfsd.base.errors import AccessControl, NoSuchMethod, SnapshotFault
+from hdfsd.base.errors import AccessControl, FileAlreadyExists, NoSuchMethod, SnapshotFault
 from hdfsd.copying.aliases import overlap_of
 from hdfsd.copying.places import Place, snapshots_of
 from hdfsd.copying.rules import Rules
+from hdfsd.fs import snapshot_trash
 from hdfsd.fs.zones import zone_of
 from hdfsd.mirror.direction import Side, continued_state, reversed_state
 from hdfsd.mirror.lock import Lock
@@ -45,6 +46,10 @@ def paired(
             place.hdfs.delete((place / ZONE_TRASH).path, recursive=False)
             allow_snapshots(source, "mirror")
             allow_snapshots(place, "choose a target outside of")
+            # The target gets its trash with the first copy.
+            if source.hdfs.has_snapshot_trash():
+                with suppress(FileAlreadyExists):
+                    snapshot_trash.provision(source.hdfs, source.path)
         target.save()
         if discards and (state.last or not is_new):
             _restore(target, say, lost)

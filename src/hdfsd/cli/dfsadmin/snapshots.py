@@ -9,9 +9,10 @@ from hdfsd.base.command_syntax import (
     Option,
     Syntax,
 )
-from hdfsd.base.errors import FileAlreadyExists, IOFault, UsageError
+from hdfsd.base.errors import IOFault, UsageError
 from hdfsd.cli.common.daemon_calls import Command, default_hdfs
 from hdfsd.cli.common.paths_and_commands import absolute
+from hdfsd.fs import snapshot_trash
 from hdfsd.fs.filesystem_types import status_or_none
 from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.wire.messages import client_namenode, hdfs
@@ -20,8 +21,6 @@ TRASH_HELP = (
     """Creates the trash of a directory with snapshots, or of all with -all, for all users."""
 )
 ALL = Option("-all")
-TRASH = ".Trash"
-TRASH_MODE = 0o1777
 PROVISIONED = "Successfully provisioned snapshot trash at"
 
 
@@ -44,7 +43,7 @@ def _disallow_snapshot(filesystems: FileSystems, words: Sequence[str]) -> None:
 def _remove_empty_trash(filesystem: HdfsFileSystem, path: str) -> None:
     """Raises IOFault if the trash has content, which nothing would empty any more
     (DistributedFileSystem.checkTrashRootAndRemoveIfEmpty)."""
-    trash = f"{path.rstrip('/')}/{TRASH}"
+    trash = snapshot_trash.trash_of(path)
     status = status_or_none(filesystem, trash)
     if status is None or not status.is_directory:
         return
@@ -84,17 +83,8 @@ def _provision(filesystem: HdfsFileSystem, path: str) -> str:
         is_snapshottable = any(one.path == path for one in filesystem.snapshots.directories())
     if not is_snapshottable:
         raise UsageError(f"{path} is not a snapshottable directory.")
-    trash = f"{path.rstrip('/')}/{TRASH}"
-    status = status_or_none(filesystem, trash)
-    if status is None:
-        filesystem.make_directory(trash, TRASH_MODE, with_parents=False)
-        filesystem.set_mode(trash, TRASH_MODE)
-    elif not status.is_directory or status.mode != TRASH_MODE:
-        raise FileAlreadyExists(
-            f"Can't provision trash for snapshottable directory {path} because trash path {trash}"
-            " already exists."
-        )
-    return trash
+    snapshot_trash.provision(filesystem, path)
+    return snapshot_trash.trash_of(path)
 
 
 COMMANDS: Mapping[str, Command] = {
