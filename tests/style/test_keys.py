@@ -12,7 +12,14 @@ from hdfsd.config.keys import KEYS, Effect
 from hdfsd.config.numbers import NUMBER_TYPES, Meaning
 
 SOURCE = Path(__file__).resolve().parents[2] / "src/hdfsd"
-TABLES = {"keys.py", "review.py", "client_timeouts.py", "outage_estimate.py", "site_defaults.py"}
+TABLES = {
+    "keys.py",
+    "review.py",
+    "client_timeouts.py",
+    "outage_estimate.py",
+    "site_defaults.py",
+    "capacity.py",
+}
 """The modules that name keys without obeying them, such as those of Java's client."""
 MODULES = {
     path: ast.parse(path.read_text()) for path in SOURCE.rglob("*.py") if "pb" not in path.parts

@@ -81,7 +81,7 @@ class Policy(NamedTuple):
                 return policy
         raise HdfsdError(
             f"its policy in trusted.{POLICY_XATTR} can't be read: set it again with `hdfsd"
-            " snapshots keep`"
+            " snapshots keep` and all three counts"
         )
 
     @property

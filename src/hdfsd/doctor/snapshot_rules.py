@@ -17,12 +17,14 @@ def snapshots_overdue(cluster: Cluster) -> Iterator[Finding]:
             for one in service.snapshot_policies.value or ()
             if is_overdue(one.stored, one.snapshots, cluster.wall_ms)
         ]:
+            root = f" hdfs://{service.name}" if service.name else ""
             yield warning(
                 service.title,
                 f"the scheduled snapshots of {some_of(overdue)} are overdue, so a wrong deletion"
                 " would lose more than planned",
-                "run `hdfsd snapshots run` as a superuser, and read its errors. If it has none,"
-                " check hdfsd-snapshots.timer or the CronJob, and the clock of its machine",
+                f"run `hdfsd snapshots run{root}` as a superuser, and read its errors. If it has"
+                " none, check hdfsd-snapshots.timer or the CronJob, and the clock and"
+                " dfs.internal.nameservices of its machine",
             )
 
 

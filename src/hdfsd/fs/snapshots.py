@@ -31,6 +31,7 @@ class Listed:
     modified_ms: int
     details: tuple[str, ...]
     """The columns between time and path."""
+    file_id: int = 0
 
 
 class Snapshots:
@@ -166,6 +167,7 @@ def _listed(status: Any, path: str, details: tuple[str, ...]) -> Listed:
         group=status.group,
         modified_ms=status.modification_time,
         details=details,
+        file_id=status.fileId,
     )
 
 

@@ -2,41 +2,74 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from contextlib import suppress
 
-from hdfsd.base.errors import AccessControl, HdfsdError, IOFault, XAttrNotFound
+from hdfsd.base import paths
+from hdfsd.base.errors import (
+    AccessControl,
+    FileAlreadyExists,
+    FileNotFound,
+    HdfsdError,
+    IOFault,
+    UsageError,
+    XAttrNotFound,
+)
 from hdfsd.base.snapshot_policy import POLICY_XATTR, Policy
 from hdfsd.copying.handles import HdfsHandle
-from hdfsd.copying.places import Clients, Place
+from hdfsd.copying.places import Place, snapshots_of, status_at
+from hdfsd.fs import snapshot_trash
 from hdfsd.fs.mount_table import is_within
 from hdfsd.mirror.nesting import allow_snapshots, mirror_into
+from hdfsd.snapshots import capacity
+from hdfsd.snapshots.directories import (
+    Snapshottable,
+    mount_points,
+    snapshottable_beside,
+    snapshottable_within,
+    unless_unmounted,
+)
 from hdfsd.wire.messages import xattr
 
+AT_MOUNT_POINT = (
+    "a router takes no snapshots at or above its mount points: use the directory's URI in its own"
+    " nameservice"
+)
 _KEY = xattr.XAttrProto(namespace="TRUSTED", name=POLICY_XATTR)
 
 
-def administered(clients: Clients, text: str) -> Place:
-    """Returns the directory with this name. Raises HdfsdError unless the caller can see policies,
-    because the NameNode would otherwise show none and report no error."""
-    place = clients.place(text).resolved()
-    if not isinstance(place.handle, HdfsHandle) or place.is_raw:
+def administered(place: Place, *, must_exist: bool = True) -> Place:
+    """Returns the directory of HDFS that a place stands for. Raises HdfsdError unless the caller
+    can see its policies."""
+    place = place.resolved()
+    if not isinstance(place.handle, HdfsHandle) or is_within(place.path, paths.RESERVED):
         raise HdfsdError(f"{place}: policies need plain directories of hdfs://")
+    if must_exist and not ((status := status_at(place)) and status.is_directory):
+        raise HdfsdError(f"{place} is not a directory")
+    _require_superuser(place)
+    return place
+
+
+def _require_superuser(place: Place) -> None:
+    """Asks for the policy by its name. In a list of all attributes, the NameNode would hide it
+    from other users and report no error."""
     try:
-        with suppress(XAttrNotFound, IOFault):  # Hadoop 2 has no class for a missing attribute.
-            place.hdfs.attributes.xattrs("/", [_KEY])
+        # Hadoop 2 has no class for a missing attribute.
+        with suppress(XAttrNotFound, IOFault, FileNotFound), unless_unmounted():
+            place.hdfs.attributes.xattrs(place.path, [_KEY])
     except AccessControl:
         raise HdfsdError(
             f"policies need a superuser of {place.root}, and {place.hdfs.user} is none"
         ) from None
-    if not (status := place.status()) or not status.is_directory:
-        raise HdfsdError(f"{place} is not a directory")
-    return place
 
 
-def snapshottable_within(top: Place) -> list[Place]:
+def candidates_within(top: Place) -> list[Place]:
     """Returns the directories at or below `top` that may have a policy."""
-    paths = sorted(one.path for one in top.hdfs.snapshots.directories())
-    return [top.at(path) for path in paths if is_within(path, top.path)]
+    mounts = mount_points(top)
+    for mount in mounts:
+        if mount != top and is_within(mount.path, top.path):
+            _require_superuser(mount)
+    return [one.place for one in snapshottable_within(top, mounts)]
 
 
 def stored_policy(directory: Place) -> bytes | None:
@@ -46,9 +79,50 @@ def stored_policy(directory: Place) -> bytes | None:
     return None
 
 
+def refuse_mount_points(directory: Place) -> None:
+    mounts = [one.path for one in mount_points(directory) if one.path != "/"]
+    if any(is_within(mount, directory.path) for mount in mounts):
+        raise HdfsdError(f"{directory}: {AT_MOUNT_POINT}")
+
+
+def changed_policy(directory: Place, counts: Mapping[str, int]) -> Policy:
+    """Returns the directory's policy with these counts, and with its present ones for the rest."""
+    stored, policy = stored_policy(directory), Policy()
+    if stored is not None and len(counts) < len(policy):
+        policy = Policy.decoded(stored)
+    policy = policy._replace(**counts)
+    if not counts or not any(policy):
+        raise UsageError("give --hourly, --daily or --weekly; `hdfsd snapshots end` ends a policy")
+    return policy
+
+
+def check_room(directory: Place, policy: Policy, limits: capacity.Limits) -> None:
+    """Raises HdfsdError if the limits can't hold the policy beside the other snapshots."""
+    demands = {one.place: _demand(one, limits) for one in snapshottable_beside(directory)}
+    names = snapshots_of(directory) if directory in demands else []
+    before = demands.pop(directory, 0)
+    wanted = capacity.needed(policy, names, limits)
+    if reason := capacity.refusal(limits, wanted, before, sum(demands.values())):
+        raise HdfsdError(f"{directory} can't keep {policy} snapshots: {reason}")
+
+
+def _demand(directory: Snapshottable, limits: capacity.Limits) -> int:
+    """Returns how many snapshots a directory will have with its present policy, or without one."""
+    stored = stored_policy(directory.place)
+    try:
+        policy = Policy.decoded(stored or b"")
+    except HdfsdError:
+        return directory.snapshots
+    return capacity.needed(policy, snapshots_of(directory.place), limits)
+
+
 def set_policy(directory: Place, policy: Policy) -> None:
+    """Allows snapshots, creates their trash if the NameNode uses one, and stores the policy."""
     _refuse_target(directory)
+    needs_trash = directory.hdfs.has_snapshot_trash() and not _has_trash(directory)
     allow_snapshots(directory, "set the policy on")
+    if needs_trash:
+        snapshot_trash.provision(directory.hdfs, directory.path)
     value = xattr.XAttrProto(namespace=_KEY.namespace, name=_KEY.name, value=policy.encoded())
     directory.hdfs.attributes.set_xattr(directory.path, value)
 
@@ -59,6 +133,16 @@ def end_policy(directory: Place) -> None:
         raise HdfsdError(f"{directory} has no policy; `hdfsd snapshots list` shows all")
     _refuse_target(directory)
     directory.hdfs.attributes.remove_xattr(directory.path, _KEY)
+
+
+def _has_trash(directory: Place) -> bool:
+    try:
+        return snapshot_trash.is_provisioned(directory.hdfs, directory.path)
+    except FileAlreadyExists:
+        raise HdfsdError(
+            f"{snapshot_trash.trash_of(str(directory))} must become the trash of all users: rename"
+            " it, or make it a directory with the mode 1777 (`hdfsd dfs -chmod`)"
+        ) from None
 
 
 def _refuse_target(directory: Place) -> None:

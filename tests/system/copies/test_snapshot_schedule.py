@@ -21,6 +21,7 @@ from hdfsd.deploy.shipped_files import shipped_text
 from hdfsd.deploy.site_plan import SNAPSHOT_UNITS
 from hdfsd.mirror.target import now_ms, snapshots_of
 from hdfsd.snapshots import retention, schedule
+from hdfsd.snapshots.capacity import DIRECTORY_KEY, FILE_SYSTEM_KEY
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.lease_servers import MANIFESTS
 from tests.support.real.mini_cluster import SMALL, MiniCluster, StartCluster
@@ -31,11 +32,17 @@ from tests.support.waiting import PATIENCE_S
 pytestmark = pytest.mark.system
 
 LIMIT = 12
+KEYS = {
+    DIRECTORY_KEY: LIMIT,
+    FILE_SYSTEM_KEY: 3 * LIMIT,
+    "dfs.namenode.snapshot.trashroot.enabled": "true",
+    "fs.trash.interval": 60,
+}
 
 
 @pytest.fixture(scope="module")
 def cluster(start_cluster: StartCluster) -> MiniCluster:
-    return start_cluster(*SMALL, keys={"dfs.namenode.snapshot.max.limit": LIMIT})
+    return start_cluster(*SMALL, keys=KEYS)
 
 
 @pytest.fixture
@@ -131,8 +138,63 @@ def test_a_failing_directory_does_not_stop_the_others(cluster: MiniCluster, top:
     assert f"{damaged}: its policy" in unread
     assert (f"{full}: " in limited, "limit" in limited) == (True, True)
     assert [len(snapshots_of(one)) for one in directories] == [1, LIMIT, 2]
-    assert "give --hourly" in refused(cluster, f"snapshots keep {full} --daily 0", 2)
+    assert "give --hourly" in refused(cluster, f"snapshots keep {full} --hourly 0", 2)
+    assert "all three counts" in refused(cluster, f"snapshots keep {damaged} --daily 1")
+    cluster.must("snapshots", "keep", str(damaged), "--hourly=0", "--daily=1", "--weekly=0")
     assert "has no policy" in refused(cluster, f"snapshots end {top}")
+
+
+def test_counts_that_are_not_given_stay(cluster: MiniCluster, top: Place) -> None:
+    def keep(counts: str) -> str:
+        return cluster.must("snapshots", "keep", str(top), *counts.split())
+
+    keep("--hourly 4 --daily 2")
+    assert "keeps 4 hourly, 2 daily, 1 weekly snapshots" in keep("--weekly 1")
+    assert "give --hourly" in refused(cluster, f"snapshots keep {top}", 2)
+    top.hdfs.snapshots.delete(top.path, *snapshots_of(top))
+    for name in OLD:
+        top.hdfs.snapshots.create(top.path, name)
+    said = keep("--hourly 0")
+    assert ("keeps 2 daily, 1 weekly" in said, "next run deletes 2 " in said) == (True, True)
+
+
+def test_counts_must_fit_the_namenodes_limits(cluster: MiniCluster, top: Place) -> None:
+    *filling, last = directories = [top / name for name in "abcd"]
+    for directory in directories:
+        directory.handle.make_directory()
+    misled = f"snapshots keep -D{DIRECTORY_KEY}=99 {last} --hourly 10"
+    assert f"{DIRECTORY_KEY} allows {LIMIT}" in refused(cluster, misled)
+    for directory in filling:
+        cluster.must("snapshots", "keep", str(directory), "--hourly=9")
+    assert FILE_SYSTEM_KEY in refused(cluster, f"snapshots keep {last} --daily 1")
+    assert len(top.hdfs.snapshots.directories()) == len(filling)
+    assert not top.hdfs.children(last.path)
+
+    # Without the NameNodes' pages, the command warns and obeys the site files.
+    blind = ("-Ddfs.http.policy=HTTPS_ONLY", f"-D{DIRECTORY_KEY}=5")
+    tls = [
+        f"-Ddfs.namenode.https-address.hdfsd.{name}={cluster.address(name, 'http')}"
+        for name in cluster.ids("namenode")
+    ]
+    error = refused(cluster, " ".join(("snapshots keep", *blind, *tls, f"{last} --daily 3")))
+    assert ("site files" in error, f"{DIRECTORY_KEY} allows 5" in error) == (True, True)
+
+
+def test_all_users_get_a_trash(cluster: MiniCluster, top: Place) -> None:
+    kept, mirrored, private = (top / name for name in ("kept", "mirrored", "private"))
+    (private / ".Trash").handle.make_directory(0o700)
+    assert "mode 1777" in refused(cluster, f"snapshots keep {private} --daily 1")
+    assert not top.hdfs.snapshots.directories()
+    for directory in (kept, mirrored):
+        put(directory, {"first": b"", "second": b""})
+        top.hdfs.set_owner(directory.path, "alice", None)
+    cluster.must("snapshots", "keep", str(kept), "--daily=1")
+    cluster.must("mirror", "--once", str(mirrored), str(top / "copy"))
+    cluster.must("dfs", "-rm", f"{kept}/first", f"{mirrored}/first")
+    cluster.acting_as("alice").must("dfs", "-rm", f"{kept}/second", f"{mirrored}/second")
+    for directory in (kept, mirrored):
+        assert (directory / f".Trash/alice/Current{directory.path}/second").status()
+    assert top.hdfs.status(f"{top.path}/copy/.Trash").mode == 0o1777
 
 
 def test_a_policy_and_a_mirror_share_their_directories(cluster: MiniCluster, top: Place) -> None:

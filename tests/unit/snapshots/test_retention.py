@@ -139,3 +139,18 @@ def test_years_with_pauses_and_jumps(seed: int) -> None:
         assert max(directory.hours) > directory.hour - 2 * period_h
         hours |= directory.hours
     assert directory.hours == by_the_calendar(policy, hours)
+
+
+def test_a_snapshot_that_gets_its_old_name_back_expires_no_other() -> None:
+    """While a snapshot has another name, later ones may get lower numbers than it had."""
+    directory = settled(policy := Policy(6, 2))
+    old = directory.taken
+    directory.taken, hours = {}, directory.hours
+    directory.run_for(3 * DAY_H)
+    hours |= directory.hours
+    directory.taken |= {name.replace("Z-", "Z-99"): hour for name, hour in old.items()}
+    for _ in range(3 * DAY_H):
+        directory.run_for(1)
+        hours.add(directory.hour)
+        assert directory.hours >= by_the_calendar(policy, hours)
+    assert directory.hours == by_the_calendar(policy, hours)

@@ -4,25 +4,24 @@ from __future__ import annotations
 
 import argparse
 import json
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+import sys
+from collections.abc import Sequence
 from typing import Any
 
 from hdfsd.base.control_characters import one_line
-from hdfsd.base.errors import HdfsdError, InvariantBroken, UsageError
 from hdfsd.base.snapshot_policy import COUNT_MAX, Policy, is_overdue, scheduled_among
 from hdfsd.cli.snapshots.columns import print_columns
+from hdfsd.cli.snapshots.policy_search import is_of_site, place_of, visit_policies
 from hdfsd.copying.places import Clients, Place, snapshots_of
-from hdfsd.copying.tally import reason_of
 from hdfsd.io.clock import RealClock
-from hdfsd.io.process.logs import print_error
-from hdfsd.snapshots import schedule
+from hdfsd.snapshots import retention, schedule
 from hdfsd.snapshots.policy import (
     administered,
+    changed_policy,
+    check_room,
     end_policy,
+    refuse_mount_points,
     set_policy,
-    snapshottable_within,
-    stored_policy,
 )
 
 
@@ -39,13 +38,15 @@ def declare_end(parser: argparse.ArgumentParser) -> None:
 def declare_keep(parser: argparse.ArgumentParser) -> None:
     declare_end(parser)
     for name, periods in zip(Policy._fields, ("hours", "days", "weeks"), strict=True):
-        meaning = f"keep the newest snapshot of each of the last N {periods} (default: 0)"
-        parser.add_argument(f"--{name}", type=_count, default=0, metavar="N", help=meaning)
+        meaning = f"keep the newest snapshot of each of the last N {periods} (default: as before)"
+        parser.add_argument(f"--{name}", type=_count, metavar="N", help=meaning)
 
 
 def _declare_tops(parser: argparse.ArgumentParser) -> None:
-    meaning = "use the policies at or below these directories (default: /)"
-    parser.add_argument("tops", nargs="*", default=["/"], metavar="DIRECTORY", help=meaning)
+    meaning = "use the policies at or below these directories (default: as with --all)"
+    parser.add_argument("tops", nargs="*", metavar="DIRECTORY", help=meaning)
+    meaning = "also use those of the default file system and of each nameservice of the site"
+    parser.add_argument("--all", action="store_true", help=meaning)
 
 
 def declare_run(parser: argparse.ArgumentParser) -> None:
@@ -59,18 +60,25 @@ def declare_list(parser: argparse.ArgumentParser) -> None:
 
 
 def keep(clients: Clients, options: argparse.Namespace) -> int:
-    policy = Policy(options.hourly, options.daily, options.weekly)
-    if not any(policy):
-        raise UsageError("give --hourly, --daily or --weekly; `hdfsd snapshots end` ends a policy")
-    directory = administered(clients, options.directory)
+    # HTTP and TLS would slow down the start of each run of the timer.
+    from hdfsd.snapshots.limits import limits_of
+
+    counts = {name: n for name in Policy._fields if (n := getattr(options, name)) is not None}
+    directory = administered(place_of(clients, options.directory))
+    refuse_mount_points(directory)
+    policy = changed_policy(directory, counts)
+    check_room(directory, policy, limits_of(directory))
     set_policy(directory, policy)
-    print(one_line(f"{directory} keeps {policy} snapshots; let a timer call `hdfsd snapshots run`"))
+    timer = "hdfsd snapshots run" + ("" if is_of_site(directory) else f" {directory.root}")
+    print(one_line(f"{directory} keeps {policy} snapshots; let a timer call `{timer}`"))
     schedule.take_due(directory, policy, RealClock().wall_ms(), _report)
+    if expired := retention.expired(policy, snapshots_of(directory)):
+        print(f"the next run deletes {len(expired)} of its snapshots; `run --dry-run` names them")
     return 0
 
 
 def end(clients: Clients, options: argparse.Namespace) -> int:
-    directory = administered(clients, options.directory)
+    directory = administered(place_of(clients, options.directory))
     end_policy(directory)
     print(one_line(f"{directory} has no policy now; its snapshots stay until you delete them"))
     return 0
@@ -82,7 +90,7 @@ def run(clients: Clients, options: argparse.Namespace) -> int:
     def visit(directory: Place, stored: bytes) -> None:
         apply(directory, Policy.decoded(stored), RealClock().wall_ms(), _report)
 
-    return _visit_policies(clients, options.tops, visit)
+    return visit_policies(clients, options.tops, visit, with_site=options.all)
 
 
 def show(clients: Clients, options: argparse.Namespace) -> int:
@@ -101,13 +109,15 @@ def show(clients: Clients, options: argparse.Namespace) -> int:
             }
         )
 
-    code = _visit_policies(clients, options.tops, visit)
+    code = visit_policies(clients, options.tops, visit, with_site=options.all)
+    rows.sort(key=lambda row: row["directory"])
     if options.json:
         print(json.dumps(rows))
     elif rows:
         _print_table(rows)
     elif code == 0:
-        print("No directory has a policy; `hdfsd snapshots keep` sets one.")
+        where = f" at or below {' or '.join(options.tops)}" if options.tops else ""
+        print(one_line(f"No directory{where} has a policy; `hdfsd snapshots keep` sets one."))
     return code
 
 
@@ -120,31 +130,6 @@ def _print_table(rows: Sequence[dict[str, Any]]) -> None:
 
 
 def _report(verb: str, snapshot: Place) -> None:
-    print(one_line(f"{verb} {snapshot}"), flush=True)
-
-
-def _visit_policies(
-    clients: Clients, tops: Sequence[str], visit: Callable[[Place, bytes], None]
-) -> int:
-    """Visits each directory that has a policy, even if others fail. Returns the exit code."""
-    failed: list[object] = []
-
-    @contextmanager
-    def going_on(subject: object) -> Iterator[None]:
-        try:
-            yield
-        except InvariantBroken:
-            raise
-        except HdfsdError as error:
-            failed.append(subject)
-            print_error(one_line(f"hdfsd snapshots: {subject}: {reason_of(error)}"))
-
-    directories: list[Place] = []
-    for top in tops:
-        with going_on(top):
-            directories += snapshottable_within(administered(clients, top))
-    for directory in dict.fromkeys(directories):
-        with going_on(directory):
-            if (stored := stored_policy(directory)) is not None:
-                visit(directory, stored)
-    return 1 if failed else 0
+    # Several threads report, and `print` would write the line's end separately.
+    sys.stdout.write(one_line(f"{verb} {snapshot}") + "\n")
+    sys.stdout.flush()
