@@ -89,10 +89,12 @@ def blocks_corrupt(cluster: Cluster) -> Iterator[Finding]:
 
 def blocks_under_replicated(cluster: Cluster) -> Iterator[Finding]:
     """Reports under-replicated blocks, but only if their number does not fall: the NameNode copies
-    them continuously."""
+    them continuously. The bean also counts missing and misplaced blocks, which have own rules."""
     for service, leader in _leaders(cluster):
         count, before = (
-            _count(node, "UnderReplicatedBlocks") - _count(node, "BadlyDistributedBlocks")
+            _count(node, "UnderReplicatedBlocks")
+            - _count(node, "MissingBlocks")
+            - _count(node, "BadlyDistributedBlocks")
             for node in (leader, cluster.before(leader))
         )
         if count > 0 and (cluster.earlier is None or count >= before):

@@ -43,7 +43,10 @@ def dead_for_both() -> Case:
 
 
 CASES: Mapping[str, Case] = {
-    "blocks-missing": (namenode_says(HEALTHY, "=FSNamesystem", MissingBlocks=3), "3 blocks"),
+    "blocks-missing": (
+        namenode_says(HEALTHY, "=FSNamesystem", MissingBlocks=3, UnderReplicatedBlocks=3),
+        "3 blocks",
+    ),
     "open-files-damaged": (
         namenode_says(HEALTHY, "=OpenFiles", DamagedBlocks=2, DamagedFiles=["/a", "/b"]),
         "damaged: /a, /b",
