@@ -6,12 +6,13 @@ While a browser runs, asyncio.run fails in the same thread: use threads or proce
 from __future__ import annotations
 
 import os
+import re
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from playwright.sync_api import Browser, Page, sync_playwright
+from playwright.sync_api import Browser, Page, Route, sync_playwright
 
 SETTING = "HDFSD_CHROMIUM"
 """The path of Chromium, unless it is on PATH."""
@@ -36,6 +37,20 @@ def chromium(program: str) -> Iterator[Browser]:
 
 def program() -> str | None:
     return os.environ.get(SETTING) or shutil.which("chromium")
+
+
+@contextmanager
+def held_requests(page: Page, pattern: str) -> Iterator[None]:
+    """Keeps the page's requests whose address matches from reaching the server until the end."""
+    held: list[Route] = []
+    is_holding = True
+    page.route(
+        re.compile(pattern), lambda route: held.append(route) if is_holding else route.continue_()
+    )
+    yield
+    is_holding = False
+    for route in held:
+        route.continue_()
 
 
 def layout_problems(page: Page) -> list[str]:

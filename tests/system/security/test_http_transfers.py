@@ -18,11 +18,12 @@ from tests.support.real.ports import HOST, free_ports
 pytestmark = [pytest.mark.system, pytest.mark.soak]
 
 OFTEN = {"dfs.namenode.checkpoint.check.period": 1, "dfs.namenode.checkpoint.period": 2}
+NAME = "a;b.csv"
 
 
 @pytest.fixture(scope="module")
 def secure(kerberos: None, start_cluster: StartCluster) -> MiniCluster:
-    keys = OFTEN | {"dfs.journalnode.sync.interval": 500}
+    keys = OFTEN | {"dfs.journalnode.sync.interval": 500, "fs.trash.interval": 60}
     return start_cluster("--secure", "--datanodes", "1", keys=keys)
 
 
@@ -60,7 +61,7 @@ def test_fsck_repairs_as_its_caller(secure: MiniCluster) -> None:
 def test_a_browser_with_a_ticket_uses_the_pages(secure: MiniCluster, tmp_path: Path) -> None:
     if (program := browser.program()) is None:
         missing("no Chromium: apt-get install chromium")
-    (tmp_path / "note").write_text("from the browser")
+    (tmp_path / NAME).write_text("from the browser")
     url = f"https://localhost:{secure.address(secure.wait_for_active()['id'], 'http').port}"
     with sync_playwright() as playwright:
         # Chromium sends no tickets from the private windows that Playwright opens otherwise.
@@ -78,11 +79,29 @@ def test_a_browser_with_a_ticket_uses_the_pages(secure: MiniCluster, tmp_path: P
         expect(page.locator("#state")).to_contain_text("active")
         page.goto(f"{url}/explorer.html#/user/alice")
         expect(page.locator("#user")).to_have_attribute("placeholder", "alice")
-        page.get_by_label("Upload files").set_input_files(tmp_path / "note")
-        page.get_by_role("button", name="note", exact=True).click()
+        page.get_by_label("Upload files").set_input_files(tmp_path / NAME)
+        page.get_by_role("button", name=NAME, exact=True).click()
         page.get_by_role("button", name="Show the beginning").click()
         expect(page.get_by_role("dialog").locator("pre")).to_contain_text("from the browser")
-        page.get_by_role("dialog").get_by_role("button", name="Close").click()
+        with page.expect_download() as download:
+            page.get_by_role("button", name="Download").click()
+        assert download.value.suggested_filename == NAME
+        assert download.value.path().read_text() == "from the browser"
+        page.get_by_role("button", name="Delete").click()
+        page.get_by_role("button", name="Move to the trash").click()
+        expect(page.locator("#messages")).to_contain_text("was moved to the trash")
+        secure.must("dfs", "-test", "-e", f"/user/alice/.Trash/Current/user/alice/{NAME}")
+
+        secure.must("dfs", "-put", "-", "/secret", stdin=b"text")
+        secure.must("dfs", "-chmod", "600", "/secret")
+        page.goto(f"{url}/explorer.html#/secret")
+        page.get_by_role("button", name="Download").click()
+        expect(page.get_by_role("alert")).to_contain_text("Permission denied: user=alice")
+        standby = secure.address(secure.wait_for_standby()["id"], "http")
+        page.goto(f"https://localhost:{standby.port}/explorer.html#/user/alice")
+        link = page.get_by_role("alert").get_by_role("link", name="Open the active NameNode")
+        active = secure.api.active.http_url
+        expect(link).to_have_attribute("href", f"{active}/explorer.html#/user/alice")
         page.locator("#user").fill("hdfs")
         page.get_by_role("button", name="Use", exact=True).click()
         expect(page.get_by_role("alert")).to_contain_text("by their Kerberos tickets")

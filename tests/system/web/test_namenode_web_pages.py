@@ -123,7 +123,8 @@ def test_racks_and_misplaced_blocks(cluster: MiniCluster, page: Page) -> None:
         answer = route.fetch().json()
         for one in answer["beans"]:
             if "BadlyDistributedBlocks" in one:
-                one |= {"UnderReplicatedBlocks": 7, "BadlyDistributedBlocks": 5}
+                one |= {"UnderReplicatedBlocks": 8, "BadlyDistributedBlocks": 5}
+                one |= {"MissingBlocks": 1}
         route.fulfill(json=answer)
 
     def fact(name: str) -> Locator:
@@ -195,7 +196,7 @@ def test_a_file_with_a_strange_name(cluster: MiniCluster, page: Page, tmp_path: 
     expect(dialog.get_by_role("table")).to_contain_text("blk_")
     assert layout_problems(page) == []
     with page.expect_download() as download:
-        dialog.get_by_role("link", name="Download").click()
+        dialog.get_by_role("button", name="Download").click()
     assert download.value.path().read_text() == TEXT
 
     dialog.get_by_label("Permissions").fill("600")
@@ -205,8 +206,9 @@ def test_a_file_with_a_strange_name(cluster: MiniCluster, page: Page, tmp_path: 
     dialog.get_by_label("Move or rename to").fill(moved)
     dialog.get_by_role("button", name="Move").click()
     expect(dialog.get_by_role("heading", name=moved)).to_be_visible()
-    dialog.get_by_label("I want to delete it").check()
     dialog.get_by_role("button", name="Delete").click()
+    expect(dialog).to_contain_text("for good? This cluster has no trash.")
+    dialog.get_by_role("button", name="Delete for good").click()
     expect(dialog).to_be_hidden()
     expect(page.get_by_role("button", name="second", exact=True)).to_be_visible()
     expect(page.get_by_role("button", name=f"moved {STRANGE}", exact=True)).to_have_count(0)
@@ -218,7 +220,7 @@ def test_a_file_with_a_strange_name(cluster: MiniCluster, page: Page, tmp_path: 
 def test_a_deletion_is_undone_from_the_page(cluster: MiniCluster, page: Page) -> None:
     def download(row: Locator) -> str:
         with page.expect_download() as started:
-            row.get_by_role("link", name="Download").click()
+            row.get_by_role("button", name="Download").click()
         return started.value.path().read_text()
 
     def paste_command(row: Locator) -> None:
@@ -251,8 +253,8 @@ def test_a_deletion_is_undone_from_the_page(cluster: MiniCluster, page: Page) ->
     expect(deleted).to_have_count(2)
     page.get_by_role("button", name=STRANGE).click()
     versions = page.get_by_role("table", name="Earlier versions").get_by_role("row")
-    expect(versions).to_contain_text(["Snapshot", "after", snapshot])
-    expect(versions).to_have_count(3)
+    expect(versions).to_contain_text(["Snapshot", snapshot])
+    expect(versions.last).to_contain_text("--overwrite")
     assert layout_problems(page) == []
     assert download(versions.last) == "first"
     paste_command(versions.last)
@@ -361,7 +363,7 @@ def test_a_closed_message_stays_away(cluster: MiniCluster, page: Page) -> None:
     expect(page.locator("#overview .panel").first).to_be_visible()
     page.wait_for_load_state("networkidle")
     page.route("**/jmx?*", lambda route: route.abort())
-    link = page.get_by_role("alert").get_by_role("link", name="Look at")
+    link = page.get_by_role("alert").get_by_role("link", name="Open")
     link.focus()
     with page.expect_event("requestfailed"):
         pass

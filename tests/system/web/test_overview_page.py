@@ -52,6 +52,8 @@ def test_a_healthy_cluster_loses_its_datanode(start_own_cluster: StartCluster, p
         "What to do: start hdfsd datanode"
     )
     expect(page.locator(".tile .bad")).to_have_text(["1 dead", "1 missing"])
+    expect(page.locator("#overview dt:text-is('Under-replicated') + dd")).to_have_text("0")
+    expect(verdict).not_to_contain_text("fewer replicas")
     page.get_by_text("Files of the 1 missing block").click()
     expect(page.get_by_role("link", name="/<b>lost")).to_be_visible()
     expect(page.locator("#graphs canvas")).to_have_count(5)
@@ -62,6 +64,9 @@ def test_a_healthy_cluster_loses_its_datanode(start_own_cluster: StartCluster, p
     cluster.hold(active["id"])
     cluster.kill(active["id"])
     expect(verdict).to_contain_text("could not be checkedThis NameNode does not answer")
+    expect(page.locator("#state")).to_contain_text("out of date")
+    page.get_by_role("alert").get_by_role("link", name=f"Open {standby['id']}").click()
+    expect(page.locator("#state .good")).to_have_text("active")
 
 
 @pytest.mark.soak
@@ -77,6 +82,10 @@ def test_only_administrators_see_it_without_ha(tmp_path: Path, page: Page) -> No
         page.goto(url)
         verdict = page.locator("#verdict")
         expect(verdict).to_contain_text("Only the users in dfs.cluster.administrators")
+        page.goto(url.replace("dfshealth", "explorer"))
+        expect(page.get_by_text("This directory is empty.")).to_be_visible()
+        expect(page.locator("#address")).not_to_be_empty()
+        expect(page.get_by_role("alert")).to_have_count(0)
         page.goto(f"{url}?user.name={current_user()}")
         expect(verdict).to_contain_text("no DataNode is live")
         expect(verdict).not_to_contain_text("not checked")

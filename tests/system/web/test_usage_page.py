@@ -120,6 +120,17 @@ def test_an_administrator_clicks_through_the_map(cluster: MiniCluster, page: Pag
 
 
 @pytest.mark.soak
+def test_a_new_cluster_says_how_to_get_a_report(
+    start_own_cluster: StartCluster, page: Page
+) -> None:
+    cluster = start_own_cluster("--datanodes", "1", "--journalnodes", "1")
+    cluster.must("dfs", "-put", "-", "/d/f", stdin=b"data")
+    page.goto(f"{cluster.api.active.http_url}/dfshealth.html?user.name={SUPERUSER}#tab-usage")
+    cluster.must(*page.locator("#usage .command").inner_text().split()[1:])
+    expect(page.locator(".treemap")).to_be_visible()
+
+
+@pytest.mark.soak
 def test_a_failed_report_disturbs_no_checkpoint(start_own_cluster: StartCluster) -> None:
     cluster = start_own_cluster("--datanodes", "1", "--journalnodes", "1")
     (image,) = Path(cluster.daemon("nn1").dirs[0], "current").glob("fsimage_*[0-9].md5")

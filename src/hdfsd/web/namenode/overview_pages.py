@@ -78,6 +78,8 @@ class HistoryPage:
         counts = [server.counts for server in self._servers]
         methods = [method for one in counts for method in one.methods().items()]
         of_clients = PROTOCOLS[CLIENT_PROTOCOL].methods
+        needed = blocks.redundancy.needed
+        lacking = needed.count - needed.missing_count - needed.misplaced_count
         return Sample(
             now_ms=self._clock.now_ms(),
             clients=_sum([calls for name, calls in methods if name in of_clients]),
@@ -87,8 +89,8 @@ class HistoryPage:
             capacity_bytes=space.capacity,
             used_bytes=space.used,
             remaining_bytes=space.remaining,
-            missing_blocks=blocks.redundancy.needed.missing_count if is_active else None,
-            under_replicated_blocks=blocks.redundancy.needed.count if is_active else None,
+            missing_blocks=needed.missing_count if is_active else None,
+            under_replicated_blocks=lacking if is_active else None,
         )
 
 

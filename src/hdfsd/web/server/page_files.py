@@ -28,7 +28,7 @@ _FILES = {path.name: path.read_bytes() for path in FOLDER.iterdir() if path.suff
 """The content of each file. It is read at import, before an upgrade can replace the files."""
 POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src {hosts};"
-    " form-action 'none'; base-uri 'none'; frame-ancestors 'self'"
+    " frame-src {hosts}; form-action 'none'; base-uri 'none'; frame-ancestors 'self'"
 )
 OWN_HOST, ALL_HOSTS = "'self'", "*"
 OVERVIEWS: Mapping[str, str] = {
@@ -56,7 +56,8 @@ class PageFile:
     """A static file that is read when the daemon starts and served from memory."""
 
     def __init__(self, name: str, *, hosts: str = OWN_HOST) -> None:
-        """`hosts` are the hosts to which its scripts may send requests."""
+        """`hosts` are the hosts to which its scripts may send requests, and from which they
+        may download in a frame."""
         self._content = _content(name)
         self._tag = f'"{hashlib.sha256(self._content).hexdigest()[:32]}"'
         self._headers = {

@@ -1,7 +1,9 @@
 // The balancer's page: its progress in each block pool.
 
 import { panel, showErrors } from "/static/daemon.js";
-import { beans, bytes, count, element, every, facts, head, show, state } from "/static/page.js";
+import { bytes, count, element, facts, show, state } from "/static/page.js";
+import { every, head } from "/static/refresh.js";
+import { beans } from "/static/requests.js";
 
 async function load() {
   const found = await beans("*:service=Balancer,*");

@@ -2,7 +2,9 @@
 
 import { lastCheckpoint } from "/static/checkpoints.js";
 import { panel, showErrors } from "/static/daemon.js";
-import { beans, count, element, every, facts, head, message, show, state } from "/static/page.js";
+import { count, element, facts, message, show, state } from "/static/page.js";
+import { every, head } from "/static/refresh.js";
+import { beans } from "/static/requests.js";
 
 async function load() {
   const { NameNodeStatus: status, NameNodeInfo: info, Checkpoints: made } = await beans("*:service=NameNode,*");

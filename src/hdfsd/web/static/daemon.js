@@ -1,6 +1,7 @@
 // What the overviews of all daemons show: panels, and the last warnings and errors of the process.
 
-import { ago, bytes, count, element, facts, json, meter, percent, Refused, show, state, time } from "/static/page.js";
+import { ago, bytes, count, element, facts, meter, percent, show, state, time } from "/static/page.js";
+import { json, Refused } from "/static/requests.js";
 
 const SHOWN = 10;
 const LOGGED = "Last warnings and errors in the log";

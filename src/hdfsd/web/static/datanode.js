@@ -1,7 +1,9 @@
 // The DataNode's page: its volumes, and its contact with each NameNode.
 
 import { fromNow, panel, showErrors, space, when } from "/static/daemon.js";
-import { beans, bytes, count, element, every, facts, head, inner, message, show, state, table } from "/static/page.js";
+import { bytes, count, element, facts, message, show, state, table } from "/static/page.js";
+import { every, head } from "/static/refresh.js";
+import { beans, inner } from "/static/requests.js";
 
 async function load() {
   const found = await beans("*:service=DataNode,*");

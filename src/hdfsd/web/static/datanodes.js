@@ -1,7 +1,8 @@
 // The DataNode tabs of a NameNode's page: usage, nodes that are leaving, and failed volumes.
 
 import { FULL, fullMeter, fullShare, note, panel } from "/static/daemon.js";
-import { ago, bytes, count, duration, element, inner, show, state, svg, table, time } from "/static/page.js";
+import { ago, bytes, count, duration, element, show, state, svg, table, time } from "/static/page.js";
+import { inner } from "/static/requests.js";
 
 const BINS = 20;
 const HEIGHT = 90;

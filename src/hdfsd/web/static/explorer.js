@@ -1,99 +1,106 @@
 // The file browser: /explorer.html#/path.
 
-import { beans, bytes, element, encoded, head, json, message, show, state, table, time } from "/static/page.js";
-import { showDetails, rights } from "/static/file_details.js";
+import { explained, learnNameNodes } from "/static/failures.js";
+import { closeDetails, rights, showDetails } from "/static/file_details.js";
 import { showHistory } from "/static/file_history.js";
-import { uploadAll } from "/static/uploads.js";
+import { loadHead } from "/static/namenode_head.js";
+import { bytes, count, element, encoded, message, show, table, time } from "/static/page.js";
+import { join, namesOf, parentOf, resolved } from "/static/paths.js";
+import { every, head } from "/static/refresh.js";
+import { Unanswered } from "/static/requests.js";
+import { enqueue } from "/static/uploads.js";
 import { change, effectiveUser, read, setUser, user } from "/static/webhdfs.js";
 
 const BATCHES = 5; // The number of batches loaded at once. Hadoop's batches have 1000 entries.
 
-let listing = { directory: "/", entries: [], remaining: 0 }; // The listing that is shown or being loaded.
+let listing = null; // The listing that is shown or being loaded. Work for any other listing shows nothing.
 
-const join = (parent, name) => `${parent === "/" ? "" : parent}/${name}`;
 const link = (path) => `#${encoded(path)}`;
 
 function wanted() {
-  const text = location.hash.slice(1) || "/";
-  let path;
+  const text = location.hash.slice(1);
   try {
-    path = decodeURIComponent(text);
+    return join(decodeURIComponent(text));
   } catch {
-    path = text; // The path was typed by hand and contains a literal %.
-  }
-  return `/${path.split("/").filter(Boolean).join("/")}`;
-}
-
-// Loads more entries of a listing.
-async function more(shown) {
-  for (let batch = 0; batch < BATCHES; batch += 1) {
-    const last = shown.entries.at(-1)?.pathSuffix;
-    const found = (await read(shown.directory, "LISTSTATUS_BATCH", last ? { startAfter: last } : {})).DirectoryListing;
-    shown.entries.push(...found.partialListing.FileStatuses.FileStatus);
-    shown.remaining = found.remainingEntries;
-    if (shown.remaining === 0) return;
+    return join(text); // The path was typed by hand and contains a literal %.
   }
 }
 
+// Lists the directory that the address names.
 async function open() {
   const directory = wanted();
-  const opened = { directory, entries: [], remaining: 0 };
-  listing = opened;
-  document.getElementById("where").value = directory;
-  message("bad", "", "files");
-  const field = document.getElementById("user");
-  effectiveUser().then((name) => { field.placeholder = name; }, () => {}); // A standby refuses this request.
-  try {
-    await more(opened);
-  } catch (error) {
-    opened.error = error;
-  }
-  if (listing !== opened) return; // The reader has opened another directory meanwhile.
-  if (opened.error) {
+  const isOther = directory !== listing?.directory;
+  const own = { directory, entries: [], remaining: 0, listed: null, error: null, isLoading: false };
+  listing = own;
+  if (isOther) {
+    document.getElementById("where").value = directory;
     draw();
-    await explain(opened.error);
-    return;
   }
-  // The path of a file lists the file itself.
-  if (opened.entries.length === 1 && opened.entries[0].pathSuffix === "") {
-    location.replace(link(directory.slice(0, directory.lastIndexOf("/")) || "/"));
-    await showDetails(directory, open);
-    return;
-  }
-  draw();
+  const named = (name) => { if (own === listing) document.getElementById("user").placeholder = name; };
+  effectiveUser().then(named, () => named("")); // The listing shows the failure.
+  await load(own);
 }
 
-// Shows why a listing failed. A standby can't list files, so its message links to the active NameNode.
-async function explain(error) {
-  const { directory } = listing;
-  let text = `${directory}: ${error.message}`;
-  if (error.remote?.exception === "StandbyException") {
-    const report = await json("/failovers").catch(() => null);
-    const active = report?.namenodes.find((node) => node.state === "active");
-    if (active) text = [`This NameNode is a standby. `, element("a", { href: `${active.page}/explorer.html${link(directory)}` }, `Open the files at ${active.id}`)];
+// Loads more entries of a listing, unless that is under way.
+async function load(own) {
+  if (own.isLoading) return;
+  Object.assign(own, { isLoading: true, error: null });
+  if (own.listed) queueMicrotask(draw); // The table may be calling this function while it is drawn.
+  try {
+    for (let batch = 0; batch < BATCHES && own === listing && (own.remaining > 0 || !own.listed); batch += 1) {
+      const last = own.entries.at(-1)?.pathSuffix;
+      const found = (await read(own.directory, "LISTSTATUS_BATCH", last ? { startAfter: last } : {})).DirectoryListing;
+      own.entries.push(...found.partialListing.FileStatuses.FileStatus);
+      own.remaining = found.remainingEntries;
+      own.listed ??= Date.now();
+    }
+  } catch (error) {
+    own.error = error;
+    if (error.exception === "StandbyException") await learnNameNodes(false);
   }
-  message("bad", text, "files");
+  own.isLoading = false;
+  if (own !== listing) return;
+  if (own.entries[0]?.pathSuffix === "") { // The path of a file lists the file itself.
+    history.replaceState(null, "", link(parentOf(own.directory)));
+    await Promise.all([open(), showDetails(own.directory, open)]);
+  } else {
+    draw();
+  }
 }
+
+const COLUMNS = [
+  { title: "Size", value: (row) => row.length, cell: (row) => (row.type === "FILE" ? bytes(row.length) : "–"), number: true },
+  { title: "Changed", value: (row) => row.modificationTime, cell: (row) => time(row.modificationTime), tight: true },
+  { title: "Owner", value: (row) => row.owner },
+  { title: "Group", value: (row) => row.group },
+  { title: "Permissions", value: (row) => rights(row) },
+  { title: "Replication", value: (row) => row.replication, cell: (row) => row.ecPolicy ?? (row.type === "FILE" ? row.replication : "–"), number: true, minor: true },
+];
 
 function draw() {
-  const { directory, entries, remaining, error } = listing;
-  const parts = directory.split("/").filter(Boolean);
-  show("path", element("a", { href: "#/" }, "Root"), parts.map((name, index) => [
-    " / ", element("a", { href: link(`/${parts.slice(0, index + 1).join("/")}`), "aria-current": index === parts.length - 1 && "location" }, name),
+  const own = listing;
+  const { directory, entries, remaining, listed, error, isLoading } = own;
+  const parts = namesOf(directory);
+  show("path", element("a", { href: "#/" }, "Root"), parts.map((part, index) => [
+    " / ", element("a", { href: link(join(...parts.slice(0, index + 1))), "aria-current": index === parts.length - 1 && "location" }, part),
   ]));
-  show("listing", table(`Files of ${directory}`, [
-    { title: "Name", value: (row) => row.pathSuffix, cell: (row) => name(join(directory, row.pathSuffix), row), long: true },
-    { title: "Size", value: (row) => row.length, cell: (row) => (row.type === "FILE" ? bytes(row.length) : "–"), number: true },
-    { title: "Changed", value: (row) => row.modificationTime, cell: (row) => time(row.modificationTime), tight: true },
-    { title: "Owner", value: (row) => row.owner },
-    { title: "Group", value: (row) => row.group },
-    { title: "Permissions", value: (row) => rights(row) },
-    { title: "Replication", value: (row) => row.replication, cell: (row) => row.ecPolicy ?? (row.type === "FILE" ? row.replication : "–"), number: true, minor: true },
-  ], entries, { caption: false, key: (row) => row.pathSuffix, empty: error ? "This directory can't be read." : "This directory is empty." }),
-  remaining > 0 && element("p", {}, `${remaining} more entries are not loaded, nor any deleted ones. `, element("button", {
-    class: "button", type: "button", onclick: () => more(listing).then(draw, explain),
-  }, "Load more")));
-  showHistory(listing);
+  message("bad", error && [`${directory} can't be listed. `, explained(error)], "files");
+  const names = { title: "Name", value: (row) => row.pathSuffix, text: (row) => row.pathSuffix, cell: (row) => name(join(directory, row.pathSuffix), row), long: true };
+  const button = (text, onclick) => element("button", { class: "button small", type: "button", onclick }, text);
+  const otherwise = error ? "This directory can't be read." : "Loading …";
+  show(
+    "listing",
+    table(`Files of ${directory}`, [names, ...COLUMNS], entries, {
+      caption: false,
+      key: (row) => row.pathSuffix,
+      empty: listed ? "This directory is empty." : otherwise,
+      more: remaining > 0 && (() => own.error || load(own)),
+    }),
+    remaining > 0 && element("p", {}, `${count(remaining)} more entries are not loaded, nor any deleted ones. `,
+      button("Load more", () => load(own)), isLoading && element("span", { class: "muted aside", role: "status" }, "Loading …")),
+    (listed || error) && element("p", { class: "muted note" }, listed && `Listed at ${time(listed)}. `, button("List again", open)),
+  );
+  showHistory(own, () => own === listing);
 }
 
 function name(path, row) {
@@ -106,42 +113,75 @@ function name(path, row) {
 }
 
 function on(id, event, work) {
-  document.getElementById(id).addEventListener(event, (sent) => {
+  document.getElementById(id).addEventListener(event, async (sent) => {
     sent.preventDefault();
     message("bad", "", "change");
-    Promise.resolve(work(sent)).catch((error) => message("bad", error.message, "change"));
+    try {
+      await work(sent);
+    } catch (error) {
+      message("bad", explained(error), "change");
+    }
   });
 }
 
 on("go", "submit", () => {
-  location.hash = link(document.getElementById("where").value);
+  const path = resolved("/", document.getElementById("where").value);
+  if (path === listing.directory) open();
+  else location.hash = link(path);
 });
 on("as", "submit", () => {
   setUser(document.getElementById("user").value.trim());
   return open();
 });
+// An emptied field shows the placeholder, which must not name a user who is no longer meant.
+document.getElementById("user").addEventListener("input", ({ target }) => {
+  if (target.value || !user()) return;
+  setUser("");
+  target.placeholder = "";
+  open();
+});
 on("make", "submit", async () => {
   const field = document.getElementById("name");
-  await change("PUT", join(listing.directory, field.value), "MKDIRS");
+  await change("PUT", resolved(listing.directory, field.value), "MKDIRS");
   field.value = "";
   await open();
 });
-on("upload", "change", async ({ target }) => {
-  const files = [...target.files];
+on("upload", "change", ({ target }) => {
+  const files = [...target.files].map((file) => ({ file }));
   target.value = "";
-  await send(files);
+  return send(files);
 });
 on("files", "dragover", () => {});
-on("files", "drop", (event) => send([...event.dataTransfer.files]));
+on("files", "drop", ({ dataTransfer }) => send([...dataTransfer.items].filter((item) => item.kind === "file")
+  .map((item) => ({ file: item.getAsFile(), isFolder: item.webkitGetAsEntry()?.isDirectory }))));
 
 async function send(files) {
-  const parent = listing.directory;
-  await uploadAll(files, (file) => join(parent, file.name), document.getElementById("replace").checked);
-  if (parent === listing.directory) await open();
+  const { directory } = listing;
+  const overwrite = document.getElementById("replace").checked;
+  await Promise.all(files.map(({ file, isFolder }) => enqueue(file, join(directory, file.name), { overwrite, isFolder })));
+  if (directory === listing.directory) await open();
 }
 
-addEventListener("hashchange", open);
+let lastState = null; // The NameNode's state at the last refresh of the head.
+
+async function watch() {
+  let state = "unknown";
+  try {
+    state = (await loadHead("Files")).NameNodeStatus?.State ?? "loading";
+  } catch (error) {
+    if (![401, 403].includes(error.status)) throw error;
+    head("Files", location.host); // The beans are for administrators, but the files are not.
+    learnNameNodes(true);
+  }
+  // A NameNode that has returned or has changed its state may now give another answer.
+  if ((lastState && state !== lastState) || (listing.error instanceof Unanswered && !listing.listed)) open();
+  lastState = state;
+}
+
+addEventListener("hashchange", () => {
+  closeDetails();
+  open();
+});
 document.getElementById("user").value = user();
 open();
-const { NameNodeStatus: status } = await beans("Hadoop:service=NameNode,name=NameNodeStatus");
-if (status) head("Files", status.HostAndPort, state(status.State === "active" ? "good" : "idle", status.State));
+every(3000, watch);

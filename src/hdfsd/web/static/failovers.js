@@ -1,7 +1,9 @@
 // The failover tab of a NameNode's page: which NameNode was active when, and why that changed.
 
 import { panel } from "/static/daemon.js";
-import { count, duration, element, facts, json, message, plural, show, state, svg, table, time } from "/static/page.js";
+import { count, duration, element, facts, message, plural, show, state, svg, table, time } from "/static/page.js";
+import { refresh } from "/static/refresh.js";
+import { json } from "/static/requests.js";
 
 const RANGES = [["10 minutes", 600_000], ["1 hour", 3_600_000], ["1 day", 86_400_000], ["7 days", 604_800_000], ["everything", Infinity]];
 const ROW = 30;
@@ -13,7 +15,7 @@ const view = { range: null, failover: null };
 export async function showFailovers() {
   let report;
   try {
-    report = await json("/failovers");
+    report = await json("/failovers", { limitMs: 20_000 });
   } catch (error) {
     if (error.status !== 404) throw error;
     show("failovers", panel("Failovers", element("p", {}, error.message)));
@@ -130,7 +132,7 @@ function periods(report, changes) {
   const choice = element("label", {}, "Period", element("select", {
     onchange: (event) => {
       view.range = Number(event.target.value);
-      showFailovers();
+      refresh();
     },
   }, RANGES.map(([name, length]) => element("option", { value: length, selected: length === range }, name))));
   return [
@@ -177,7 +179,7 @@ function list(changes, chosen) {
     class: "button", type: "button", "aria-pressed": String(change === chosen),
     onclick: () => {
       view.failover = change.began;
-      showFailovers();
+      refresh();
     },
   }, "Steps");
   return table("Changes of the active NameNode", [

@@ -1,6 +1,7 @@
 // The graphs of the last hour on a NameNode's overview. uPlot draws them; the page loads it as a global.
 
-import { bytes, count, element, json, show, time } from "/static/page.js";
+import { bytes, count, element, show, time } from "/static/page.js";
+import { json } from "/static/requests.js";
 
 const HEIGHT = 140;
 const SHORTEST_MS = 120_000;

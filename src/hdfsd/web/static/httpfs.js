@@ -1,7 +1,9 @@
 // The page of the HttpFS gateway: which cluster it serves, and what its clients ask for.
 
 import { fromNow, panel, showErrors } from "/static/daemon.js";
-import { beans, bytes, count, element, every, facts, head, show, state, table, time } from "/static/page.js";
+import { bytes, count, element, facts, show, state, table, time } from "/static/page.js";
+import { every, head } from "/static/refresh.js";
+import { beans } from "/static/requests.js";
 
 async function load() {
   const { Gateway: gateway, Requests: requests, "ServerActivity-HttpFSServer": activity } = await beans("*:service=httpfs,*");

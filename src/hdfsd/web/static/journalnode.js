@@ -1,7 +1,9 @@
 // The JournalNode's page: the progress of each journal, and what is wrong with it.
 
 import { fromNow, panel, showErrors } from "/static/daemon.js";
-import { beans, bytes, count, duration, element, every, facts, head, message, show, state, table, time } from "/static/page.js";
+import { bytes, count, duration, element, facts, message, show, state, table, time } from "/static/page.js";
+import { every, head } from "/static/refresh.js";
+import { beans } from "/static/requests.js";
 
 const LAGGING = "lagging";
 

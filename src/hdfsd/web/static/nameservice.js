@@ -2,19 +2,18 @@
 
 import { panel } from "/static/daemon.js";
 import { namenodeState } from "/static/failovers.js";
-import { element, json, show, table } from "/static/page.js";
-
-let hasOthers = true;
+import { askNameNodes } from "/static/failures.js";
+import { element, show, table } from "/static/page.js";
 
 // Shows the NameNodes of /namenodes. A NameNode without HA has no such page, and lists only itself.
 export async function showNameservice({ NameNodeStatus: status, Failover: own }) {
   let nodes = [{ id: own.NameNodeId, page: location.origin, address: status.HostAndPort, state: status.State }];
   let note = status.NNRole === "NameNode" && "This NameNode runs without high availability, so no other one can take over.";
   try {
-    if (hasOthers) [nodes, note] = [(await json("/namenodes")).namenodes, ""];
+    const all = await askNameNodes();
+    if (all.length > 0) [nodes, note] = [all, ""];
   } catch (error) {
-    if (error.status === 404) hasOthers = false;
-    else [nodes[0].state, note] = [null, `The other NameNodes could not be asked: ${error.message}`];
+    [nodes[0].state, note] = [null, `The other NameNodes could not be asked: ${error.message}`];
   }
   const name = (node) => [
     element("a", { href: `${node.page}/dfshealth.html` }, node.id || status.NNRole),

@@ -1,7 +1,8 @@
 // The overview tab of a NameNode's page: its state, and what needs attention in the cluster.
 
 import { fullMeter, fullShare, fullText, loginNote, panel, space } from "/static/daemon.js";
-import { bytes, count, element, encoded, facts, inner, plural, show, state, table, time } from "/static/page.js";
+import { bytes, count, element, encoded, facts, plural, show, state, table, time } from "/static/page.js";
+import { inner } from "/static/requests.js";
 import { journalTable } from "/static/failovers.js";
 
 const NEARLY_FULL = 0.9;
@@ -97,9 +98,9 @@ function about(info, status, system) {
   );
 }
 
-// Returns the blocks that lack replicas. Hadoop's count includes those that only lack a rack.
+// Returns the blocks that lack some replicas. Hadoop's bean also counts those that lack all, or only a rack.
 function underReplicated(system) {
-  return system.UnderReplicatedBlocks - (system.BadlyDistributedBlocks ?? 0);
+  return system.UnderReplicatedBlocks - system.MissingBlocks - (system.BadlyDistributedBlocks ?? 0);
 }
 
 function objects(system, isActive) {

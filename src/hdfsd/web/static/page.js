@@ -1,4 +1,4 @@
-// What the pages of all daemons share: reading JSON, creating elements, and the layout's parts.
+// What the pages of all daemons share: creating elements, the layout's parts, and formats.
 // Texts from users only ever become text nodes and attributes, never HTML.
 
 const SVG = "http://www.w3.org/2000/svg";
@@ -97,10 +97,12 @@ const views = new Map(); // How the reader has sorted, filtered and extended eac
 // whose heading is the first column.
 //   name     what the table contains; also its name for screen readers
 //   columns  [{title, value: row => text or number, cell: row => content, number: bool, long: bool, tight: bool, minor: bool}]
-//            `long` texts get a wide column, `tight` ones are never broken, and a phone omits `minor` ones
+//            `long` texts get a wide column, `tight` ones are never broken, and a phone omits `minor` ones.
+//            The filter searches what the columns with a `value` show, or their `text: row => text` if they have one.
 //   empty    the sentence that replaces a table without rows
-export function table(name, columns, rows, { empty = "There are none.", key = null, caption = true, filter = true } = {}) {
-  const view = views.get(name) ?? { column: -1, down: false, filter: "", limit: MANY_ROWS };
+//   more     a function that loads further rows and builds the table again; it is called while a filter is set
+export function table(name, columns, rows, { empty = "There are none.", key = null, caption = true, filter = true, more = null } = {}) {
+  const view = views.get(name) ?? { column: -1, down: false, filter: "", limit: MANY_ROWS, texts: new WeakMap() };
   views.set(name, view);
   if (rows.length === 0) return element("p", { class: "muted" }, empty);
   const place = element("div", { "data-key": name });
@@ -111,8 +113,11 @@ export function table(name, columns, rows, { empty = "There are none.", key = nu
     patchChildren(shown, build(element("div"), {}, contents()));
   };
   const contents = () => {
-    const found = sorted(filtered(rows, columns, view.filter), columns[view.column], view.down);
-    const many = filter && rows.length > 10;
+    const found = sorted(filtered(rows, columns, view), columns[view.column], view.down);
+    // Once the reader has used the field, it stays, however few rows are left.
+    view.hasField ||= view.filter !== "";
+    const many = view.hasField || (filter && (rows.length > 10 || Boolean(more)));
+    if (more && view.filter.trim()) more();
     return [
       many && element(
         "div",
@@ -121,7 +126,7 @@ export function table(name, columns, rows, { empty = "There are none.", key = nu
           type: "search", value: view.filter, "aria-label": `Filter ${name}`,
           oninput: (event) => change({ filter: event.target.value }),
         })),
-        element("span", { class: "muted", role: "status" }, `${count(found.length)} of ${count(rows.length)}`),
+        element("span", { class: "muted", role: "status" }, `${count(found.length)} of ${count(rows.length)}${more ? " loaded" : ""}`),
       ),
       element(
         "div",
@@ -160,11 +165,15 @@ function cell(column, row) {
   return element("td", { class: kind || false, "data-title": column.title || false }, content !== "" && content);
 }
 
-function filtered(rows, columns, text) {
-  const wanted = text.trim().toLowerCase();
+function filtered(rows, columns, { filter, texts }) {
+  const wanted = filter.trim().toLowerCase();
   if (!wanted) return rows;
-  const texts = columns.filter((column) => column.value);
-  return rows.filter((row) => texts.some((column) => String(column.value(row)).toLowerCase().includes(wanted)));
+  const searched = columns.filter((column) => column.value).map((column) => column.text ?? column.cell ?? column.value);
+  const plain = (content) => (typeof content === "object" ? element("td", {}, content).textContent : content);
+  return rows.filter((row) => {
+    if (!texts.has(row)) texts.set(row, searched.map((content) => plain(content(row))).join("\n").toLowerCase());
+    return texts.get(row).includes(wanted);
+  });
 }
 
 function sorted(rows, column, down) {
@@ -190,7 +199,11 @@ export function message(kind, text, key) {
   }
   const content = element("span", {}, text);
   const words = content.textContent;
-  if (words === closed.get(key) || words === former?.firstChild.textContent) return;
+  if (words === closed.get(key)) return;
+  if (words === former?.firstChild.textContent) {
+    patch(former.firstChild, content); // Its links may have changed.
+    return;
+  }
   const close = () => {
     closed.set(key, words);
     made.remove();
@@ -199,114 +212,6 @@ export function message(kind, text, key) {
     content, element("button", { class: "button", type: "button", onclick: close }, "Close"));
   if (former) former.replaceWith(made);
   else place.append(made);
-}
-
-// Fills the head of the page: which daemon this is, its address and its state.
-export function head(daemon, address, ...states) {
-  document.title = `${daemon} ${address}`;
-  show("daemon", daemon);
-  show("address", address);
-  show("state", ...states);
-}
-
-// ---- Data
-
-export class Refused extends Error {
-  constructor(status, text, remote = null) {
-    super(text);
-    this.status = status;
-    this.remote = remote; // Hadoop's RemoteException, if there is one
-  }
-}
-
-// Fetches the JSON at an address. Throws Refused with the server's reason.
-export async function json(url, options = {}) {
-  const reply = await fetch(url, { cache: "no-store", ...options });
-  const text = await reply.text();
-  if (!reply.ok) throw refusal(reply, text);
-  return text ? JSON.parse(text) : {};
-}
-
-export function refusal(reply, text) {
-  try {
-    const remote = JSON.parse(text).RemoteException;
-    return new Refused(reply.status, remote.message ?? remote.exception, remote);
-  } catch {
-    return new Refused(reply.status, text.startsWith("<") || !text ? `${reply.status} ${reply.statusText}` : text.slice(0, 2000));
-  }
-}
-
-// Fetches beans from /jmx, keyed by the last part of their names. `pattern` selects beans, or one
-// attribute as BEAN::ATTRIBUTE. Without a pattern, all beans are fetched.
-export async function beans(pattern = "") {
-  const query = new URLSearchParams(pattern.includes("::") ? { get: pattern } : { qry: pattern || "*:*" });
-  const found = (await json(`/jmx?${query}`)).beans ?? [];
-  return Object.fromEntries(found.map((bean) => [bean.name.replace(/^.*name=/, ""), bean]));
-}
-
-// Parses an attribute that holds JSON in a string, as many attributes of Hadoop's beans do.
-export function inner(text, otherwise = {}) {
-  return text ? JSON.parse(text) : otherwise;
-}
-
-let elsewhere = () => []; // The function that makes links for a page whose daemon no longer answers.
-
-// Registers a function that links to other addresses with the same page, for when this daemon no longer answers.
-export function alsoAt(links) {
-  elsewhere = links;
-}
-
-// Calls `load` periodically while the page is visible, and shows a message when that fails.
-// Returns a function that stops the calls.
-export function every(milliseconds, load) {
-  let timer = null;
-  let ended = false;
-  const run = async () => {
-    clearTimeout(timer);
-    if (!document.hidden) {
-      try {
-        await load();
-        if (!ended) message("bad", "", "refresh");
-      } catch (error) {
-        if (!ended) message("bad", [`The page can't be refreshed: ${error.message.replace(/\.?\s*$/, "")}. It will try again. `, elsewhere()], "refresh");
-      }
-    }
-    if (!ended) timer = setTimeout(run, milliseconds);
-  };
-  document.addEventListener("visibilitychange", run);
-  run();
-  return () => {
-    ended = true;
-    clearTimeout(timer);
-    document.removeEventListener("visibilitychange", run);
-  };
-}
-
-// Returns a function that starts `load` unless its previous call is still running.
-export function oneAtATime(load) {
-  let running = null;
-  return (...values) => {
-    running ??= load(...values).finally(() => { running = null; });
-  };
-}
-
-// Shows the part of the page that the address names (#tab-…) and keeps it up to date.
-// `parts` has the function that loads and shows each part, by name; the first part is the default.
-export function tabs(parts, milliseconds = 5000) {
-  let end = () => {};
-  const change = () => {
-    const wanted = location.hash.slice(1);
-    const name = wanted in parts ? wanted : Object.keys(parts)[0];
-    for (const part of document.querySelectorAll("[data-tab]")) part.hidden = part.dataset.tab !== name;
-    for (const link of document.querySelectorAll("nav a")) {
-      if (link.hash === `#${name}`) link.setAttribute("aria-current", "page");
-      else if (link.hash) link.removeAttribute("aria-current");
-    }
-    end();
-    end = every(milliseconds, parts[name]);
-  };
-  addEventListener("hashchange", change);
-  change();
 }
 
 // ---- Paths, numbers and times
@@ -338,8 +243,8 @@ export function count(value) {
 }
 
 // Formats a number with its noun: "1 block", "2 blocks".
-export function plural(number, noun) {
-  return `${count(number)} ${noun}${number === 1 ? "" : "s"}`;
+export function plural(number, noun, nouns = `${noun}s`) {
+  return `${count(number)} ${number === 1 ? noun : nouns}`;
 }
 
 export function percent(part, whole) {

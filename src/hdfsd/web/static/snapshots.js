@@ -20,7 +20,7 @@ export function showSnapshots({ SnapshotInfo: info }) {
     ], info?.SnapshottableDirectories ?? [], { caption: false, empty: "No directory may have snapshots: hdfs dfsadmin -allowSnapshot PATH allows them." })),
     panel("Snapshots", table("Snapshots", [
       { title: "Snapshot", value: (row) => row.snapshotDirectory, cell: (row) => inFiles(row.snapshotDirectory), long: true },
-      { title: "Created", value: (row) => row.modificationTime, cell: (row) => time(row.modificationTime), tight: true },
+      { title: "Taken or renamed", value: (row) => row.modificationTime, cell: (row) => time(row.modificationTime), tight: true },
       { title: "Number", value: (row) => row.snapshotID, number: true },
     ], info?.Snapshots ?? [], { caption: false })),
   );

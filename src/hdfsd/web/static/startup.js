@@ -1,7 +1,8 @@
 // The start-up tab of a NameNode's page: the phases of the start, with percentages.
 
 import { panel } from "/static/daemon.js";
-import { bytes, count, duration, element, facts, json, meter, show, state, table } from "/static/page.js";
+import { bytes, count, duration, element, facts, meter, show, state, table } from "/static/page.js";
+import { json } from "/static/requests.js";
 
 const STATUS = { PENDING: ["idle", "waiting"], RUNNING: ["warn", "running"], COMPLETE: ["good", "complete"] };
 const share = (value) => `${Math.floor(value * 100)} %`;

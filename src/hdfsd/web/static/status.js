@@ -2,7 +2,9 @@
 
 import { lastCheckpoint } from "/static/checkpoints.js";
 import { list, panel, showErrors } from "/static/daemon.js";
-import { beans, count, duration, element, every, facts, head, message, meter, percent, show, state, time } from "/static/page.js";
+import { count, duration, element, facts, message, meter, percent, show, state, time } from "/static/page.js";
+import { every, head } from "/static/refresh.js";
+import { beans } from "/static/requests.js";
 
 async function load() {
   const { SecondaryNameNodeInfo: info, Checkpoints: made } = await beans("*:service=SecondaryNameNode,*");

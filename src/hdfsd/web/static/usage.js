@@ -1,9 +1,11 @@
 // The tab "Usage" of a NameNode's page: who fills the cluster, as of the newest checkpoint.
 
 import { panel } from "/static/daemon.js";
-import { ago, bytes, count, element, json, meter, percent, plural, Refused, show, table, time } from "/static/page.js";
+import { ago, bytes, count, element, meter, percent, plural, show, table, time } from "/static/page.js";
+import { refresh } from "/static/refresh.js";
+import { Refused } from "/static/requests.js";
 import { treemap } from "/static/treemap.js";
-import { credentials, setUser, user } from "/static/webhdfs.js";
+import { jsonAsUser, setUser, user } from "/static/webhdfs.js";
 
 const SMALL_SHARES = [0.1, 0.3, 0.5, 0.7, 0.9];
 const ACCESS_TIMES = {
@@ -14,11 +16,9 @@ const view = { path: "/", measure: "disk_bytes", colour: "age" };
 let known = null; // The last report, and its directories by path.
 
 export async function showUsage() {
-  const query = new URLSearchParams({ known: known?.report.image.txid ?? "" });
-  if (user()) query.set("user.name", user());
   let answer;
   try {
-    answer = await json(`/usage?${query}`, { credentials: credentials() });
+    answer = await jsonAsUser("/usage", { known: known?.report.image.txid ?? "" });
   } catch (error) {
     if (!(error instanceof Refused) || ![401, 403].includes(error.status)) throw error;
     known = null;
@@ -35,7 +35,7 @@ function refusal(error) {
     event.preventDefault();
     setUser(event.target.elements.user.value.trim());
     document.activeElement.blur();
-    showUsage();
+    refresh();
   };
   return panel("Only for administrators", element("p", { class: "text" }, error.message),
     element("form", { onsubmit: use }, element("label", {}, "User", element("input", { name: "user", value: user(), size: 12 })),
@@ -58,7 +58,8 @@ function draw(answer) {
     answer.failure && element("p", { class: "message bad" }, answer.failure),
     answer.is_working && element("p", { class: "muted", role: "status" }, "Reading the newest checkpoint …"),
   ].filter(Boolean);
-  if (!known) return show("usage", panel("Usage", notes));
+  // The image of transaction 0 is the empty one that formatting writes.
+  if (!known?.report.image.txid) return show("usage", panel("Usage", notes.length > 0 ? notes : firstCheckpoint()));
   const { report, directories } = known;
   const here = directories.get(view.path) ?? directories.get("/");
   const change = (changes) => {
@@ -97,6 +98,15 @@ function draw(answer) {
   );
   // The map gets its size from its place, which the first drawing has only now created.
   if (width === undefined) draw(answer);
+}
+
+function firstCheckpoint() {
+  return [
+    element("p", {}, "Usage is counted from checkpoints, and this NameNode has none yet. A standby or a SecondaryNameNode makes one "
+      + "every dfs.namenode.checkpoint.period, by default every hour."),
+    element("p", {}, "To save one now, run this command as a superuser:"),
+    element("pre", { class: "command" }, "hdfsd dfsadmin -saveNamespace"),
+  ];
 }
 
 function describe(one) {

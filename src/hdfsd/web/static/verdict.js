@@ -1,15 +1,15 @@
 // The top of a NameNode's overview: whether the cluster is healthy, or what is wrong and what to do.
 
 import { loginNote } from "/static/daemon.js";
-import { count, element, json, plural, Refused, show, state, time } from "/static/page.js";
+import { count, element, plural, show, state, time } from "/static/page.js";
+import { json, Refused } from "/static/requests.js";
 
-const PATIENCE_MS = 20_000;
+const LIMIT_MS = 20_000;
 const KINDS = { healthy: "good", warning: "warn", critical: "bad", unknown: "unsure", advice: "idle" };
 
 export async function showVerdict() {
   try {
-    // Without a time limit, a NameNode that freezes would leave its last verdict on the page.
-    show("verdict", banner(await json("/verdict", { signal: AbortSignal.timeout(PATIENCE_MS) })));
+    show("verdict", banner(await json("/verdict", { limitMs: LIMIT_MS })));
   } catch (error) {
     // A BackupNode has this page too, but makes no checks.
     if (error.status === 404) show("verdict");

@@ -1,25 +1,27 @@
 // Requests to WebHDFS. A change is a PUT, POST or DELETE with a header that no other site can send.
 
-import { encoded, json, Refused, refusal } from "/static/page.js";
+import { sentence } from "/static/failures.js";
+import { encoded } from "/static/page.js";
+import { json, put, Refused, request, Unanswered } from "/static/requests.js";
 
 const ROOT = "/webhdfs/v1";
 const CUSTOM_HEADER = "X-XSRF-HEADER";
+const LIMIT_MS = 30_000;
+export const TREE_LIMIT_MS = 120_000; // The limit of operations that walk a whole tree.
 
 let protection = null; // The settings dfs.webhdfs.rest-csrf.*, once they are known.
 
-async function headers() {
-  protection ??= (async () => {
-    const read = async (name) => {
-      try {
-        return (await json(`/conf?name=dfs.webhdfs.rest-csrf.${name}`, { headers: { Accept: "application/json" } })).property.value;
-      } catch {
-        return ""; // The page of settings may be for administrators only.
-      }
-    };
-    const [enabled, name] = await Promise.all([read("enabled"), read("custom-header")]);
-    return { enabled: enabled === "true", name: name || CUSTOM_HEADER };
-  })();
-  return protection;
+async function csrf() {
+  const setting = async (name) => {
+    try {
+      return (await json(`/conf?name=dfs.webhdfs.rest-csrf.${name}`, { headers: { Accept: "application/json" } })).property.value;
+    } catch (error) {
+      if (error instanceof Unanswered || error.status === 503) throw error;
+      return ""; // The page of settings may be for administrators only.
+    }
+  };
+  protection ??= await Promise.all([setting("enabled"), setting("custom-header")]);
+  return { enabled: protection[0] === "true", headers: { [protection[1] || CUSTOM_HEADER]: "page" } };
 }
 
 export function user() {
@@ -30,23 +32,40 @@ export function setUser(name) {
   sessionStorage.setItem("user", name);
 }
 
-// Returns the address of an operation.
-export function address(path, op, parameters = {}) {
-  const query = new URLSearchParams({ op, ...parameters });
-  if (user()) query.set("user.name", user());
-  return `${ROOT}${encoded(path)}?${query}`;
-}
-
-// A user that was entered here is not remembered in a cookie: the next request may name another one.
-export const credentials = () => (user() ? "omit" : "same-origin");
-
-export async function read(path, op, parameters) {
+// Fetches JSON as the user `as`. The server would remember a named user in a cookie, which would outlast the
+// field User, so such a request neither sends nor accepts cookies. For the same reason, no link names a user.
+export async function jsonAsUser(path, parameters, { as = user(), ...options } = {}) {
+  const query = new URLSearchParams({ ...parameters, ...(as && { "user.name": as }) });
   try {
-    return await json(address(path, op, parameters), { credentials: credentials() });
+    return await json(`${path}?${query}`, { credentials: as ? "omit" : "same-origin", ...options });
   } catch (error) {
-    if (error.status !== 401 || !user()) throw error;
+    if (error.status !== 401 || !as) throw error;
     throw new Refused(401, "This cluster knows its users by their Kerberos tickets: clear the field User");
   }
+}
+
+export function read(path, op, parameters, options) {
+  return jsonAsUser(`${ROOT}${encoded(path)}`, { op, ...parameters }, { limitMs: LIMIT_MS, ...options });
+}
+
+// Returns the status of a path, or null if it does not exist.
+export async function statusOf(path, options) {
+  try {
+    return (await read(path, "GETFILESTATUS", {}, options)).FileStatus;
+  } catch (error) {
+    if (error.status === 404) return null;
+    throw error;
+  }
+}
+
+export const gone = (path) => new Refused(404, `${path} no longer exists`);
+
+// Returns the status of the entry that the reader has seen as `known`. Throws if the path has no entry or another one.
+export async function stillThere(path, known) {
+  const status = await statusOf(path);
+  if (!status) throw gone(path);
+  if (status.fileId !== known.fileId) throw new Refused(404, `${path} has been replaced by another entry, which was left alone`);
+  return status;
 }
 
 // Returns the user with whose rights requests are made.
@@ -55,40 +74,30 @@ export async function effectiveUser() {
 }
 
 export async function change(method, path, op, parameters) {
-  const found = await json(address(path, op, parameters), { method, credentials: credentials(), headers: { [(await headers()).name]: "page" } });
-  // Some operations report a failure only in their result.
-  if (found.boolean === false) throw new Refused(200, `${op} changed nothing: check that the target's directory exists and the target does not`);
-  return found;
+  const { headers } = await csrf();
+  const found = await read(path, op, parameters, { method, headers, limitMs: TREE_LIMIT_MS }).catch((error) => {
+    if (error instanceof Unanswered) error.message = `${sentence(error.message)} The change may have been made or not`;
+    throw error;
+  });
+  if (found.boolean === false) throw gone(path); // DELETE and SETREPLICATION report a missing path in this way.
+}
+
+// Returns the address at which a DataNode serves a file. It has the user's name or token.
+export async function contentAddress(path, parameters) {
+  const url = new URL((await read(path, "OPEN", { ...parameters, noredirect: true })).Location);
+  url.pathname = url.pathname.replaceAll(";", "%3B"); // Browsers would end the name of a download at a semicolon.
+  return url;
 }
 
 // Reads a part of a file from a DataNode.
 export async function content(path, offset, length) {
-  const { Location: where } = await read(path, "OPEN", { offset, length, noredirect: true });
-  const reply = await fetch(where);
-  if (!reply.ok) throw refusal(reply, await reply.text());
-  return new Uint8Array(await reply.arrayBuffer());
+  const body = await request(await contentAddress(path, { offset, length }), { limitMs: LIMIT_MS });
+  return new Uint8Array(await body.arrayBuffer());
 }
 
-// Sends a file to a DataNode; `progress` gets the number of bytes sent. `cancel` aborts the upload.
-export async function upload(path, file, overwrite, progress, cancel) {
-  const { Location: where } = await change("PUT", path, "CREATE", { overwrite, noredirect: true });
-  const { enabled, name } = await headers();
-  await new Promise((done, failed) => {
-    const request = new XMLHttpRequest();
-    request.open("PUT", where);
-    if (enabled) request.setRequestHeader(name, "page");
-    request.upload.onprogress = (event) => progress(event.loaded);
-    request.onload = () => {
-      if (request.status < 300) done();
-      else failed(refusal({ status: request.status, statusText: request.statusText }, request.responseText));
-    };
-    request.onerror = () => failed(new Error(`the DataNode at ${new URL(where).host} can't be reached or closed the connection`));
-    request.onabort = () => failed(new Error("cancelled"));
-    // Once the DataNode has all bytes, it stores the file, so only its answer tells the outcome.
-    const abort = () => request.abort();
-    request.upload.onload = () => cancel.removeEventListener("abort", abort);
-    cancel.throwIfAborted();
-    cancel.addEventListener("abort", abort);
-    request.send(file.slice()); // The slice has no content type, because DataNodes do not allow that header.
-  });
+// Sends a file to a DataNode as the user `as`; `progress` gets the number of bytes sent. `cancel` aborts the upload.
+export async function upload(path, file, { overwrite, as, progress, cancel }) {
+  const { enabled, headers } = await csrf();
+  const { Location: where } = await read(path, "CREATE", { overwrite, noredirect: true }, { method: "PUT", headers, as });
+  await put(where, file, { headers: enabled ? headers : {}, progress, cancel });
 }

@@ -1,7 +1,9 @@
 // The failover controller's page: the health of its NameNode, the holder of the lock, and recent events.
 
 import { fromNow, entries, panel, showErrors, when } from "/static/daemon.js";
-import { beans, duration, element, every, facts, head, message, show, state, time } from "/static/page.js";
+import { duration, element, facts, message, show, state, time } from "/static/page.js";
+import { every, head } from "/static/refresh.js";
+import { beans } from "/static/requests.js";
 
 const ELECTION = { ACTIVE: ["good", "active"], STANDBY: ["idle", "standby"], OUT: ["warn", "not in the election"], FAILED: ["bad", "failed"] };
 const HEALTH = {
