@@ -246,6 +246,15 @@ class DataNodes:
             for node in nodes:
                 self._lost.discard(node)
 
+    def readmit_answering(self, block: hdfs.LocatedBlockProto) -> bool:
+        """Lets the DataNodes that have failed a write get blocks again if they answer now. Returns
+        whether there are any. `block` supplies the token for the question."""
+        failed = [node for node in self.excluded if not self._is_lost(node)]
+        answering = [node for node in failed if self.is_reachable(node, block)]
+        for node in answering:
+            self._failed.pop(node.id.datanodeUuid, None)
+        return bool(answering)
+
     def forget_failures(self) -> None:
         self._failed.clear()
         if self._lost is not None:

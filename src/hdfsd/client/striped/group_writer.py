@@ -141,7 +141,12 @@ class GroupWriter:
         another group without them, because spare DataNodes may provide all units."""
         attempts = self._datanodes.settings.recoveries_max
         renewals_s = iter(self._datanodes.renewal_delays_s)
-        failures = self._begin(group := self._add_group())
+        group = self._add_group()
+        # A DataNode that has failed in an earlier file must not cost this one a unit.
+        if self._unplaced(group) and self._datanodes.readmit_answering(group):
+            self._calls.abandon(group.b)
+            group = self._add_group()
+        failures = self._begin(group)
         while failures:
             self._calls.reasons += (str(failure) for _, failure in failures)
             refused = [writer for writer, failure in failures if failure.is_refusal]

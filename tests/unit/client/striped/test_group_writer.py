@@ -59,6 +59,17 @@ def test_a_spare_datanode_replaces_one_that_is_dead_at_the_start(striped: Stripe
     assert (relay.connections, striped.calls.count("abandonBlock")) == (1, 1)
 
 
+def test_a_datanode_that_has_returned_gets_its_unit_again(striped: StripedCluster) -> None:
+    client = striped.client()
+    for number in (1, 5):
+        striped.relay(number).kill()
+    striped.write(DATA[:GROUP], client)
+    assert striped.check_units(DATA[:GROUP]) == [[0, 1, 2, 3]]
+    striped.begin(RS_3_2)
+    striped.write(DATA[:GROUP], client)
+    assert striped.check_units(DATA[:GROUP]) == [WHOLE]
+
+
 @pytest.mark.parametrize("expired_tokens", [0, 1, 6])
 def test_a_namenode_may_return_the_abandoned_group_again(
     striped: StripedCluster, expired_tokens: int
