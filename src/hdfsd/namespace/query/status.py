@@ -52,7 +52,6 @@ from hdfsd.namespace.state.growing_copies import growing_block
 from hdfsd.namespace.state.inode import (
     DIRECTORY,
     FILE,
-    NO_QUOTAS,
     NO_ROW,
     SYMLINK,
     FileLayout,
@@ -841,10 +840,11 @@ def quota_usage(
         at = yield from _checked_listable(ns, who, path, at)
     if at.row < 0:
         raise FileNotFound(f"File/Directory does not exist: {at.path}")
-    if (quotas := ns.quotas.get(at.row)) is None:
+    quotas = attributes.quotas_of(ns, at.row)
+    if at.row not in ns.quotas:  # A snapshot's copy of a directory has quotas, but no counts.
         counts, deleted = yield from tree_counts.count(ns, who, at)
         counts.add(deleted)
-        quotas, inodes, space = NO_QUOTAS, counts.files + counts.directories, counts.space
+        inodes, space = counts.files + counts.directories, counts.space
         types = tuple(counts.types)
     else:
         used = usage.of_tree(ns, at.row)
