@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import re
 from contextlib import redirect_stderr, redirect_stdout
 
 from hdfsd.cli.snapshots import command
@@ -18,6 +19,12 @@ def snapshots(line: str, code: int | None = 0) -> str:
         found = command.main(["-Dfs.defaultFS=hdfs://east", "-Ddfs.replication=1", *line.split()])
     assert code in (found, None), output.getvalue()
     return output.getvalue()
+
+
+def aside(output: str, place: Place) -> Place:
+    """Returns where a path lies after the restore that has printed `output` moved it aside."""
+    (directory,) = re.findall(r"^What the restore replaces is moved to (.*)\.$", output, re.M)
+    return place.at(directory + place.path)
 
 
 def everything(top: Place) -> dict[str, object]:

@@ -32,6 +32,7 @@ from hdfsd.security.tokens.block_tokens import token_of
 from hdfsd.transfer.handshake import STALE_CREDENTIALS
 from hdfsd.transfer.replica_reads import BadReplica, replied_pieces
 from hdfsd.transfer.watched_socket import Watch
+from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.messages import client_datanode, client_namenode, data_transfer, hdfs
 from hdfsd.wire.packets import Op, operation
 
@@ -47,6 +48,8 @@ class Span:
 
     start: int = 0
     verify: bool = True
+    on_checksum: Callable[[ChunkChecksum], object] = bool
+    """A function that learns the kind of checksums of each replicated block that is sent."""
 
 
 WHOLE = Span()
@@ -219,7 +222,7 @@ class BlockReader:
         self._path = path
         self._block = block
         self._offset = max(0, span.start - block.offset)
-        self._verify = span.verify
+        self._verify, self._on_checksum = span.verify, span.on_checksum
         self._reasons: list[str] = []
         self._is_refused = False
         """Whether a DataNode has refused the token or the key since the block was located."""
@@ -312,6 +315,6 @@ class BlockReader:
         with self._datanodes.asked(
             node, encoded, token=token, watch=watch, timeout_ms=patience_ms
         ) as stream:
-            for piece in replied_pieces(stream, request):
+            for piece in replied_pieces(stream, request, on_checksum=self._on_checksum):
                 self._offset += len(piece)
                 yield piece

@@ -167,7 +167,7 @@ class FileCopier:
     def _chunks(self, source: Place, status: FileStatus) -> Iterator[bytes]:
         """Yields the rest of the source, and adds it to the expected checksum and length."""
         with reading():
-            for chunk in self._paced(source.handle.read(self._length)):
+            for chunk in self._paced(self._read(source)):
                 self._crc = google_crc32c.extend(self._crc, chunk)
                 self._length += len(chunk)
                 self._tally.add_bytes(written=len(chunk))
@@ -177,6 +177,9 @@ class FileCopier:
                     f"Mismatch in length of source:{source}: it was listed with {status.length}"
                     f" bytes, but has {self._length}"
                 )
+
+    def _read(self, source: Place) -> Iterator[bytes]:
+        return source.handle.read(self._length)
 
     def _paced(self, chunks: Iterator[bytes]) -> Iterator[bytes]:
         """Applies the bandwidth limit in pieces of a tenth of a second, to avoid long pauses."""

@@ -13,7 +13,7 @@ from collections.abc import Callable, Container, Iterator
 from contextlib import AbstractContextManager, closing, contextmanager, suppress
 from dataclasses import dataclass
 from itertools import islice
-from typing import Self
+from typing import Any, Self
 
 from hdfsd.base.errors import IOFault
 from hdfsd.copying.attributes import Attributes
@@ -45,6 +45,8 @@ class Entry:
     is_created: bool = False
     find: Lookup | None = None
     """The function that finds the target's entries, while a prepared directory is walked."""
+    note: Any = None
+    """What a subclass remembers about a directory."""
     unfinished: int = 1
     """The number of unfinished children, plus one until the entry's own work is done."""
 
@@ -58,7 +60,8 @@ class TreeCopy:
     """A context with worker threads. Failures go to the tally, and leaving waits for all files.
 
     A subclass may change what is listed (`_children`), and what happens to a directory before and
-    after its children (`_prepare`, `_complete`) and to a file (`_copier`, `_hand_over`)."""
+    after its children (`_prepare`, `_complete`) and to a file (`_hand_over`, `_copier`, `_update`).
+    """
 
     def __init__(self, clients: Clients, rules: Rules, tally: Tally, job: str) -> None:
         """`job` is the same for all runs of a command. A run deletes the temporary files of its
@@ -211,10 +214,13 @@ class TreeCopy:
                 self._room.release()
                 with self.recording_failure(file.source):
                     self.tally.check()
-                    _require_same_kind(file)
-                    copier.update(file.source, file.status, file.target, file.present)
+                    self._update(copier, file)
                 self._finish(file.parent)
                 self._files.task_done()
+
+    def _update(self, copier: FileCopier, file: Entry) -> None:
+        _require_same_kind(file)
+        copier.update(file.source, file.status, file.target, file.present)
 
     def _finish(self, directory: Entry | None) -> None:
         """Counts one finished part of a directory. The attributes follow the last part, because

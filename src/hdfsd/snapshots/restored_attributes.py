@@ -3,30 +3,50 @@ that an attribute that the user may not set does not cost the others."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
-from functools import partial
+from collections.abc import Callable, Collection, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from functools import cached_property
 
-from hdfsd.base.errors import AccessControl, HadoopIllegalArgument, HdfsdError, IOFault
-from hdfsd.client.acl_texts import AclEntry
+from hdfsd.base.errors import AccessControl, AclFault, HadoopIllegalArgument, HdfsdError, IOFault
+from hdfsd.base.java.formats import LONG_MAX
+from hdfsd.base.paths import SNAPSHOT_DIRECTORY
+from hdfsd.client.access import STICKY, Access, first_mode, with_mode_entries
+from hdfsd.client.acl_texts import ACCESS, DEFAULT, AclEntry
 from hdfsd.copying.attributes import xattrs_of
 from hdfsd.copying.places import Place
 from hdfsd.copying.rules import Kept, attributes_to_set
-from hdfsd.fs.filesystem_types import FileStatus
-from hdfsd.wire.messages import client_namenode, encryption, erasure_coding, xattr
-from hdfsd.wire.storage_policies import POLICY_BY_ID, SATISFY_XATTR
+from hdfsd.fs.filesystem_types import FileStatus, QuotaUsage
+from hdfsd.snapshots.exposure import Way, for_another_owner
+from hdfsd.snapshots.room import NAMES, SPACE, limits
+from hdfsd.wire.integers import uint64
+from hdfsd.wire.messages import acl, client_namenode, encryption, erasure_coding, xattr
+from hdfsd.wire.storage_policies import HOT, POLICY_BY_ID, SATISFY_XATTR
 
 UNFINISHED_MODE = 0o1700
 """The mode of a new directory until its children and its other attributes are back. The sticky bit
 means nothing in a private directory, so a later run knows from it which directories to finish."""
-MODE, ACL, XATTRS, TIMES = "mode", "ACL", "extended attributes", "times"
-OWNER, GROUP, REPLICATION = "owner", "group", "replication"
+MODE, ACL, OWNER, GROUP = "mode", "ACL", "owner", "group"
+RIGHTS = frozenset({MODE, ACL, OWNER, GROUP})
+XATTRS, REPLICATION, QUOTAS = "extended attributes", "replication", "quotas"
+UNREAD = "perhaps extended attributes, which you may not read"
 STORAGE_POLICY, ERASURE_CODING = "storage policy", "erasure coding policy"
-ESSENTIAL = frozenset({MODE, ACL, XATTRS})
-"""The attributes without which a file does not count as restored. An owner can always set them."""
-INHERITED = frozenset({GROUP, STORAGE_POLICY, ERASURE_CODING})
-"""The attributes that must precede a directory's children and a file's blocks."""
 _RECORDS = ("hdfsd.", SATISFY_XATTR)
 """The beginnings of the xattrs in which schedules, mirrors and the satisfier keep their state."""
+_REFUSALS = (AccessControl, AclFault, HadoopIllegalArgument, IOFault)
+_KEPT = frozenset({Kept.OWNER, Kept.GROUP, Kept.MODE, Kept.REPLICATION})
+
+KeepXAttrs = Callable[[Place, list[xattr.XAttrProto]], None]
+"""A function that saves the extended attributes that an entry is about to lose."""
+
+
+def make_directory(directory: Place, mode: int) -> None:
+    """Makes a directory with exactly this mode, whatever the umask is."""
+    bits = acl.FsPermissionProto(perm=mode)
+    request = client_namenode.MkdirsRequestProto(
+        src=directory.path, masked=bits, unmasked=bits, createParent=False
+    )
+    directory.hdfs.call_active("mkdirs", request)
 
 
 def has_unfinished_mode(status: FileStatus) -> bool:
@@ -41,7 +61,15 @@ def is_unfinished(status: FileStatus, original: FileStatus) -> bool:
 
 
 def acl_of(place: Place, status: FileStatus) -> list[AclEntry]:
-    return place.hdfs.attributes.acl(place.path, status.mode)
+    """Returns the entries of an ACL that do not follow from the mode."""
+    request = acl.GetAclStatusRequestProto(src=place.path)
+    found = place.hdfs.call_active("getAclStatus", request).result.entries if status.has_acl else ()
+    return list(found)
+
+
+def access_of(status: FileStatus, entries: list[AclEntry]) -> Access:
+    own = tuple(one for one in entries if one.scope == ACCESS)
+    return Access(status.owner, status.group, status.mode, own)
 
 
 def own_xattrs(place: Place) -> dict[str, xattr.XAttrProto]:
@@ -59,78 +87,128 @@ def own_xattrs(place: Place) -> dict[str, xattr.XAttrProto]:
     }
 
 
+def quota_usage(directory: Place) -> QuotaUsage:
+    try:
+        return directory.hdfs.quota_usage(directory.path)
+    except IOFault:  # Hadoop's router refuses the call unless it keeps quotas of its own.
+        return directory.hdfs.content_summary(directory.path).usage
+
+
+def _quotas(directory: Place) -> dict[str, int]:
+    if directory.parent.name == SNAPSHOT_DIRECTORY:  # Hadoop keeps no quotas for a snapshot's top.
+        directory = directory.parent.parent
+    return {kind: quota for kind, quota, _ in limits(quota_usage(directory)) if quota < LONG_MAX}
+
+
 class Difference:
-    """The attributes in which `target`, whose status is `present`, differs from its source."""
+    """The attributes in which `target`, whose status is `present`, differs from its source. Times
+    are set along with them, but are no difference. `way` leads to the target."""
 
     def __init__(
-        self, source: Place, status: FileStatus, target: Place, present: FileStatus
+        self, source: Place, status: FileStatus, target: Place, present: FileStatus, way: Way
     ) -> None:
         self._source, self._status, self._target, self._present = source, status, target, present
-        self._hdfs, self._path = target.hdfs, target.path
+        self._hdfs, self._path, self._way = target.hdfs, target.path, way
         self._xattrs: list[xattr.XAttrProto] = []
-        self._acl: list[AclEntry] = []
-        due = attributes_to_set(frozenset(Kept), status, present)
+        self._lost_xattrs: dict[str, xattr.XAttrProto] = {}
+        """The target's extended attributes that the source lacks, or has with other values."""
+        self._quotas: dict[str, int] = {}
+        self._source_acl, self._acl = acl_of(source, status), acl_of(target, present)
+        self.earlier = access_of(status, self._source_acl)
+        due = attributes_to_set(_KEPT, status, present)
+        policies = (status.storage_policy,) if status.storage_policy else (0, HOT.policy_id)
         differs = {
-            GROUP: Kept.GROUP in due,
-            STORAGE_POLICY: status.storage_policy not in (0, present.storage_policy),
+            STORAGE_POLICY: present.storage_policy not in policies,
             ERASURE_CODING: status.erasure_coding != present.erasure_coding,
             REPLICATION: Kept.REPLICATION in due,
-            TIMES: Kept.TIMES in due,
             OWNER: Kept.OWNER in due,
+            GROUP: Kept.GROUP in due,
             MODE: Kept.MODE in due,
+            ACL: self._source_acl != self._acl,
         }
         self.names = {name for name, does in differs.items() if does}
 
+    @property
+    def access(self) -> Access:
+        """Returns the access that the target has now."""
+        return access_of(self._present, self._acl)
+
+    @cached_property
+    def allowed(self) -> Access:
+        """The access that `remove` aims at."""
+        if not self.names & RIGHTS and not is_unfinished(self._present, self._status):
+            return self.earlier
+        return self._way.allowed(self.earlier, is_directory=self._status.is_directory)
+
     def compare_all(self, *, is_new: bool = False) -> None:
-        """Also compares the ACLs and extended attributes, which a status lacks. A new target has
-        no extended attributes, and those that only the target has are no difference."""
-        status, present = self._status, self._present
-        if status.has_acl or present.has_acl:
-            # An ACL includes the mode's bits. Both ACLs are built with the target's mode, so that
-            # setting the ACL does not remove the mark of an unfinished directory.
-            self._acl = acl_of(self._source, present)
-            if self._acl != acl_of(self._target, present):
-                self.names.add(ACL)
+        """Also compares the extended attributes and the quotas. A new target has neither."""
+        self._compare_xattrs(is_new=is_new)
+        if self._status.is_directory:
+            with suppress(AccessControl):  # The walk names the directory that can't be listed.
+                wanted, found = _quotas(self._source), {} if is_new else _quotas(self._target)
+                pairs = (dict.fromkeys(found, -1) | wanted).items()
+                self._quotas = {kind: one for kind, one in pairs if found.get(kind) != one}
+            if self._quotas:
+                self.names.add(QUOTAS)
+
+    def _compare_xattrs(self, *, is_new: bool = False) -> None:
         try:
-            wanted = own_xattrs(self._source)
-            existing = own_xattrs(self._target) if wanted and not is_new else {}
+            wanted, found = own_xattrs(self._source), {} if is_new else own_xattrs(self._target)
         except AccessControl:
-            # Attributes that the user may not read can't be compared. That happens with ancestors
-            # that the user may only pass through, and with other users' unchanged files.
+            self.names.add(UNREAD)
             return
-        self._xattrs = [one for name, one in wanted.items() if existing.get(name) != one]
-        if self._xattrs:
+        self._xattrs = [one for name, one in wanted.items() if found.get(name) != one]
+        self._lost_xattrs = {name: one for name, one in found.items() if wanted.get(name) != one}
+        self.names.discard(UNREAD)
+        if self._xattrs or self._lost_xattrs:
             self.names.add(XATTRS)
 
-    def remove(self, only: Collection[str] | None = None) -> None:
-        """Sets the attributes, and leaves in `names` those that the NameNode has refused. A refused
-        mode or ACL raises the error, because the entry could be open to the wrong users."""
-        status, hdfs, path = self._status, self._hdfs, self._path
+    def set_policies(self) -> None:
+        """Sets what must precede a directory's children and a file's blocks."""
+        self._try(STORAGE_POLICY, self._set_storage_policy)
+        self._try(ERASURE_CODING, self._set_erasure_coding)
+
+    def close(self) -> None:
+        """Leaves the target only the rights that `allowed` gives to everybody, and full rights for
+        its owner. It then gets its owner and group, which is safe only in this state."""
+        allowed, is_directory = self.allowed, self._status.is_directory
+        most = first_mode(allowed.mode, has_acl=bool(allowed.acl), is_directory=is_directory)
+        with suppress(*_REFUSALS):
+            self._set_mode(self._present.mode & (most | STICKY) | most & 0o700)
+            try:
+                self._set_owner(allowed.owner, allowed.group)
+            except AccessControl:
+                self._set_owner(self._present.owner, allowed.group)
+
+    def remove(self, keep_xattrs: KeepXAttrs) -> None:
+        """Sets the attributes, and leaves in `names` those that still differ."""
+        is_locked = self._present.mode & 0o600 != 0o600 and self.names & {XATTRS, UNREAD}
+        if is_locked or self.names & {OWNER, GROUP, ACL} or self.allowed != self.earlier:
+            self.close()
+        if UNREAD in self.names:
+            self._compare_xattrs()
+        self.set_policies()
+        self._try(REPLICATION, self._set_replication)
+        self._try(XATTRS, lambda: self._set_xattrs(keep_xattrs))
+        self._try(QUOTAS, self._set_quotas)
+        self.set_times()
         # The mode is last, because it may take away the right to set the others.
-        steps: dict[str, Callable[[], object]] = {
-            GROUP: partial(hdfs.set_owner, path, None, status.group),
-            STORAGE_POLICY: self._set_storage_policy,
-            ERASURE_CODING: self._set_erasure_coding,
-            REPLICATION: partial(hdfs.set_replication, path, status.replication),
-            XATTRS: self._set_xattrs,
-            TIMES: self._set_times,
-            OWNER: partial(hdfs.set_owner, path, status.owner, None),
-            ACL: self._set_acl,
-            MODE: partial(hdfs.set_mode, path, status.mode),
-        }
-        for name, step in steps.items():
-            if name in self.names and (only is None or name in only):
+        with suppress(*_REFUSALS):
+            self._set_rights()
+
+    def set_times(self) -> None:
+        status = self._status
+        if status.modified_ms != self._present.modified_ms:
+            with suppress(*_REFUSALS):
                 try:
-                    step()
-                    self.names.remove(name)
-                except (AccessControl, HadoopIllegalArgument, IOFault):
-                    if name in (ACL, MODE):
-                        raise
+                    self._hdfs.set_times(self._path, status.modified_ms, status.accessed_ms)
+                except IOFault:  # The cluster may keep no times of access.
+                    self._hdfs.set_times(self._path, status.modified_ms, -1)
 
     def describe(self, names: Collection[str]) -> str:
         """Names attributes, with the values that a user needs in order to set them later."""
         status = self._status
-        policy = POLICY_BY_ID.get(status.storage_policy)
+        policy = POLICY_BY_ID.get(status.storage_policy or HOT.policy_id)
         values = {
             MODE: f"{status.mode:03o}",
             OWNER: status.owner,
@@ -138,11 +216,86 @@ class Difference:
             REPLICATION: status.replication,
             STORAGE_POLICY: policy.name if policy else status.storage_policy,
             ERASURE_CODING: status.erasure_coding or "replication",
+            QUOTAS: " and ".join(f"{kind}={quota}" for kind, quota in self._quotas.items()),
         }
         return ", ".join(f"{name} {values.get(name, '')}".strip() for name in sorted(names))
 
+    def describe_rest(self) -> str:
+        """Names what `remove` has left, with its cure."""
+        text = self.describe(self.names)
+        if self.allowed == self.earlier:
+            return f"{text}; a superuser's --overwrite sets what you may not"
+        gap = self._way.gap_for(self.earlier, is_directory=self._status.is_directory)
+        return (
+            f"{text}; it is private, because {gap} kept out users who can reach it now. Restore"
+            " that directory with --overwrite, or restore --to a path in a new directory"
+        )
+
+    def _try(self, name: str, step: Callable[[], object]) -> None:
+        if name in self.names:
+            with suppress(*_REFUSALS):
+                step()
+                self.names.remove(name)
+
+    @contextmanager
+    def _changing_rights(self) -> Iterator[None]:
+        yield
+        present, status = self._present, self._status
+        same = {
+            OWNER: present.owner == status.owner,
+            GROUP: present.group == status.group,
+            MODE: present.mode == status.mode,
+            ACL: self._acl == self._source_acl,
+        }
+        self.names = self.names - RIGHTS | {name for name, does in same.items() if not does}
+
+    def _set_mode(self, mode: int) -> None:
+        if mode != self._present.mode:
+            with self._changing_rights():
+                self._hdfs.set_mode(self._path, mode)
+                self._present = replace(self._present, mode=mode)
+
+    def _set_owner(self, owner: str, group: str) -> None:
+        old = self._present
+        if (owner, group) != (old.owner, old.group):
+            with self._changing_rights():
+                changed = (
+                    None if a == b else a for a, b in ((owner, old.owner), (group, old.group))
+                )
+                self._hdfs.set_owner(self._path, *changed)
+                self._present = replace(old, owner=owner, group=group)
+
+    def _set_rights(self) -> None:
+        """Sets the ACL and the mode. They give no rights to an owner or a group that the entry has
+        only because the right one could not be set."""
+        wanted, present = self.allowed, self._present
+        defaults = [one for one in self._source_acl if one.scope == DEFAULT]
+        if present.owner != wanted.owner:
+            wanted = for_another_owner(wanted)
+        if present.group != wanted.group:
+            wanted = wanted.for_another_group()
+            defaults = [_without_owning_group(one) for one in defaults]
+        if (entries := [*wanted.acl, *defaults]) != self._acl:
+            with self._changing_rights():
+                if any(one.scope == DEFAULT for one in self._acl):
+                    # An ACL without default entries would leave the old ones in place.
+                    self._hdfs.attributes.remove_default_acl(self._path)
+                # The present mode stays for now, because it may mark an unfinished directory.
+                whole = with_mode_entries(wanted.acl, present.mode) + defaults
+                self._hdfs.attributes.set_acl(self._path, whole)
+                self._acl = entries
+        self._set_mode(wanted.mode)
+
+    def _set_replication(self) -> None:
+        self._hdfs.set_replication(self._path, self._status.replication)
+
     def _set_storage_policy(self) -> None:
-        if (policy := POLICY_BY_ID.get(self._status.storage_policy)) is None:
+        if not self._status.storage_policy:
+            unset = client_namenode.UnsetStoragePolicyRequestProto(src=self._path)
+            self._hdfs.call_active("unsetStoragePolicy", unset)
+            if not self._hdfs.status(self._path).storage_policy:  # It inherits none either.
+                return
+        if (policy := POLICY_BY_ID.get(self._status.storage_policy or HOT.policy_id)) is None:
             raise IOFault("the storage policy is unknown")
         request = client_namenode.SetStoragePolicyRequestProto(
             src=self._path, policyName=policy.name
@@ -155,21 +308,29 @@ class Difference:
         )
         self._hdfs.call_active("setErasureCodingPolicy", request)
 
-    def _set_xattrs(self) -> None:
+    def _set_xattrs(self, keep_xattrs: KeepXAttrs) -> None:
+        if lost := list(self._lost_xattrs.values()):
+            keep_xattrs(self._target, lost)
+        for one in lost:
+            self._hdfs.attributes.remove_xattr(self._path, one)
         for one in self._xattrs:
             self._hdfs.attributes.set_xattr(self._path, one)
 
-    def _set_times(self) -> None:
-        try:
-            self._hdfs.set_times(self._path, self._status.modified_ms, self._status.accessed_ms)
-        except IOFault:  # The cluster may keep no times of access.
-            self._hdfs.set_times(self._path, self._status.modified_ms, -1)
+    def _set_quotas(self) -> None:
+        for kind, quota in self._quotas.items():
+            request = client_namenode.SetQuotaRequestProto(  # LONG_MAX leaves a quota as it is.
+                path=self._path,
+                namespaceQuota=uint64(quota) if kind == NAMES else LONG_MAX,
+                storagespaceQuota=LONG_MAX if kind == NAMES else uint64(quota),
+                storageType=None if kind in (NAMES, SPACE) else kind,
+            )
+            self._hdfs.call_active("setQuota", request)
 
-    def _set_acl(self) -> None:
-        if self._present.is_directory and self._present.has_acl:
-            # An ACL without default entries would leave the old ones in place.
-            self._hdfs.attributes.remove_default_acl(self._path)
-        self._hdfs.attributes.set_acl(self._path, self._acl)
+
+def _without_owning_group(entry: AclEntry) -> AclEntry:
+    if entry.type != AclEntry.GROUP or entry.name:
+        return entry
+    return AclEntry(type=entry.type, scope=entry.scope, permissions="NONE")
 
 
 def restore_zone(source: Place, status: FileStatus, target: Place, present: FileStatus) -> str:

@@ -51,7 +51,7 @@ class Need:
 
     def shortages(self, usage: QuotaUsage) -> Iterator[str]:
         """Describes each quota of a directory that is too small, even for a single writer."""
-        for kind, quota, used in _limits(usage):
+        for kind, quota, used in limits(usage):
             needed = self.final[kind] + self.open_block[kind]
             if needed and used + needed > quota:
                 block = f", of which {_size(self.open_block[kind])} only while a block is written"
@@ -65,13 +65,13 @@ class Need:
         """Returns how many writers fit into the quotas. Each may briefly hold two full blocks."""
         fitting = (
             (quota - used - self.final[kind]) // (2 * self.open_block[kind])
-            for kind, quota, used in _limits(usage)
+            for kind, quota, used in limits(usage)
             if self.open_block[kind]
         )
         return max(1, min([most, *fitting]))
 
 
-def _limits(usage: QuotaUsage) -> list[tuple[str, int, int]]:
+def limits(usage: QuotaUsage) -> list[tuple[str, int, int]]:
     """Returns the kind, the limit and the used amount of each quota that is set."""
     general = {NAMES: (usage.quota, usage.count), SPACE: (usage.space_quota, usage.space_consumed)}
     limits = {**general, **usage.by_type}

@@ -32,7 +32,10 @@ def require_success(reply: data_transfer.BlockOpResponseProto) -> None:
 
 
 def replied_pieces(
-    stream: Stream, request: data_transfer.OpReadBlockProto, on_wait: Callable[[], object] = bool
+    stream: Stream,
+    request: data_transfer.OpReadBlockProto,
+    on_wait: Callable[[], object] = bool,
+    on_checksum: Callable[[ChunkChecksum], object] = bool,
 ) -> Iterator[bytes]:
     """Yields the bytes for a request that was sent. `on_wait` is called before each wait for
     packets, and may raise. Raises BadReplica, RemoteFault and the errors of a Stream."""
@@ -41,6 +44,7 @@ def replied_pieces(
     sent = reply.readOpChecksumInfo.checksum
     kind = sent.type if request.sendChecksums else ChecksumType.NULL
     checksum = ChunkChecksum.checked(kind, sent.bytesPerChecksum)
+    on_checksum(checksum)
     offset, end = request.offset, request.offset + request.len
     is_native = native.AVAILABLE and checksum.kind is not ChecksumType.NULL
     while not (packet := _first_packet(stream, on_wait)).last:

@@ -39,6 +39,12 @@ def follow_policies(fed: Federation, router: str) -> None:
         assert "its own nameservice" in refusal("keep", root + path, "--daily=1")
     assert "need a superuser" in run_as("alice", fed.shell.conf, "snapshots", "run", root)[2]
 
+    fed.ours("dfs", "-touchz", lost := f"{below}/{router}")
+    fed.ours("dfs", "-createSnapshot", below, "by-hand")
+    fed.ours("dfs", "-rm", "-skipTrash", lost)
+    fed.ours("dfs", "-mkdir", lost)
+    assert "1 files restored" in fed.ours("snapshots", "restore", "--exact", lost)
+
     # The timer covers the routers and both nameservices.
     delete_snapshots()
     assert fed.ours("snapshots", "run", "--all", "hdfs://single").count("took ") == 2

@@ -16,12 +16,13 @@ import pytest
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.copying.places import Place
 from hdfsd.testing import Cluster
+from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
 from tests.support.distcp_runs import take_snapshot
 from tests.support.real.commands import HDFSD, run_hdfsd
 from tests.support.real.deployments import must
 from tests.support.real.processes import Process
 from tests.support.real.trees import contents, put, root_of
-from tests.support.restore_runs import everything, give, set_acl, set_policy, set_xattr
+from tests.support.restore_runs import aside, everything, give, set_acl, set_policy, set_xattr
 
 pytestmark = pytest.mark.system
 
@@ -105,7 +106,7 @@ def test_nothing_comes_back_as_clear_text(top: Place, run: Run) -> None:
 
     (top / "nested").handle.delete()
     put(top, {"nested/new": b"under the outer key"})
-    assert "zone with the key inner" in run("snapshots restore @", 1, "ann")
+    assert "zone with the key inner" in run("snapshots restore @ --exact", 1, "ann")
 
     top.handle.delete()
     assert "zone with the key outer" in run("snapshots restore @/sub/a", 1, "ann")
@@ -113,6 +114,9 @@ def test_nothing_comes_back_as_clear_text(top: Place, run: Run) -> None:
     assert not top.parent.hdfs.children(top.parent.path)
     run("snapshots restore @")
     assert everything(top) == before
+    put(top, {"nested/b": b"newer"})
+    output = run("snapshots restore @ --exact")
+    assert contents(aside(output, top / "nested")) == {"b": b"newer"}
     assert "keyName: inner" in run("crypto -getFileEncryptionInfo -path @/nested/b")
 
 
@@ -157,7 +161,7 @@ def test_a_second_run_continues(
             stack.enter_context(datanode.freeze())
         process = Process(words, tmp_path / "log", env=hdfs_cluster.env, fork=True)
         with process:
-            process.wait_for("an unfinished file", lambda: "sub/.distcp.tmp" in str(names()))
+            process.wait_for("an unfinished tree", lambda: {"empty", "sub"} <= set(names()))
             process.signal(ending)
             assert process.wait() != 0
     assert "sub/z" not in names()
@@ -189,12 +193,28 @@ def test_a_file_that_is_open_comes_back_with_its_flushed_bytes(top: Place, run: 
         take_snapshot("s", top.parent)
         writer.write(b"later")
         writer.flush()
-        run("snapshots restore @ --to @-copy")
+        assert "OPEN: " in run("snapshots restore @ --to @-copy")
         top.handle.delete()
         run("snapshots restore @")
         writer.abandon()
     for restored in (top.at(f"{top.path}-copy"), top):
         assert (contents(restored) == {"log": DATA + b"later"}) is True
+
+
+def test_a_file_keeps_its_kind_of_checksums(top: Place, run: Run) -> None:
+    def checksum() -> object:
+        return top.hdfs.checksum(f"{top.path}/a")
+
+    kind = ChunkChecksum(ChecksumType.CRC32, 1024)
+    (top / "a").handle.write(iter([DATA]), NewFile(FLAGS["CREATE"], 0o644, 0o644, checksum=kind))
+    before = checksum()
+    lose(top, "a")
+    run("snapshots restore @")
+    assert checksum() == before
+    put(top, {"a": DATA})
+    assert "kind of checksums; --overwrite" in run("snapshots restore @", 1)
+    run("snapshots restore @ --overwrite")
+    assert checksum() == before
 
 
 @pytest.mark.soak
@@ -208,7 +228,7 @@ def test_a_disabled_policy_is_named(hdfs_cluster: Cluster, top: Place, run: Run)
         run("snapshots restore @")
         assert everything(top)["a"] == before["a"]
         top.handle.delete()
-        assert f"/t/a - erasure coding policy {STRIPES}" in run("snapshots restore @")
+        assert f"/t/a - erasure coding policy {STRIPES}" in run("snapshots restore @", 1)
         assert contents(top) == {"a": DATA}
     finally:
         run(f"ec -enablePolicy -policy {STRIPES}")

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta, timezone
 import pytest
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.snapshots.choice import Snapshot, admitted
+from hdfsd.snapshots.choice import Snapshot, admitted, newest_first
 
 
 def time_ms(text: str) -> int:
@@ -15,11 +15,13 @@ def time_ms(text: str) -> int:
 
 
 NOW_MS = time_ms("2026-03-09T12:00")
-SNAPSHOTS = [
-    Snapshot(time_ms("2026-03-02T10:00:00.345"), "b"),
-    Snapshot(time_ms("2026-03-01T23:59:59.999"), "z"),
-    Snapshot(time_ms("2026-03-09T11:00"), "5h"),
-]
+SNAPSHOTS = newest_first(
+    [
+        Snapshot(2, "b", time_ms("2026-03-02T10:00:00.345")),
+        Snapshot(1, "z", time_ms("2026-03-01T23:59:59.999")),
+        Snapshot(3, "5h", time_ms("2026-03-09T11:00")),
+    ]
+)
 
 
 @pytest.mark.parametrize(
@@ -45,10 +47,26 @@ def test_a_name_a_time_or_an_age(at: str | None, names: str) -> None:
 
 
 def test_a_time_without_an_offset_is_local() -> None:
-    assert admitted(SNAPSHOTS, "2026-03-01", NOW_MS, timezone(timedelta(hours=1))) == []
+    assert not list(admitted(SNAPSHOTS, "2026-03-01", NOW_MS, timezone(timedelta(hours=1))))
 
 
 @pytest.mark.parametrize("at", ["", "c", "2", "-2h", "2026-13-01", "9" * 5000 + "h"])
 def test_anything_else_is_refused(at: str) -> None:
     with pytest.raises(HdfsdError, match="no snapshot has the name"):
-        admitted(SNAPSHOTS, at, NOW_MS, UTC)
+        list(admitted(SNAPSHOTS, at, NOW_MS, UTC))
+
+
+def test_a_renamed_snapshot_keeps_its_place_but_not_its_time() -> None:
+    hours = {"first": 9, "renamed": 1, "third": 5, "last": 3}
+    listed = newest_first(
+        Snapshot(number, name, NOW_MS - age * 3_600_000)
+        for number, (name, age) in enumerate(hours.items())
+    )
+    for at, names in {
+        None: "last third renamed first",
+        "4h": "third renamed first",
+        "10h": "",
+    }.items():
+        assert [one.name for one in admitted(listed, at, NOW_MS)] == names.split()
+    with pytest.raises(HdfsdError, match="renamed has lost its time"):
+        list(admitted(listed, "7h", NOW_MS))

@@ -18,6 +18,7 @@ from hdfsd.wire.messages import client_namenode
 from tests.support.distcp_runs import Tree, build, take_snapshot, tree_of
 from tests.support.fakes.memory_clusters import SUPERUSER, MemoryClusters, memory_clusters
 from tests.support.restore_runs import (
+    aside,
     everything,
     give,
     set_acl,
@@ -118,8 +119,8 @@ def test_a_users_own_mode_1700_is_no_unfinished_restore(top: Place) -> None:
     take_snapshot("open", top.parent)
     top.hdfs.set_mode(top.path, 0o1700)
     (top / "a").handle.delete()
-    for path in ("/data/t/a", "/data/t"):
-        snapshots(f"restore {path}")
+    for path, code in (("/data/t/a", 0), ("/data/t", 1)):
+        snapshots(f"restore {path}", code)
         assert top.hdfs.status(top.path).mode == 0o1700
     build(top, {"a": b"newer"})
     before = lose(top)
@@ -160,10 +161,14 @@ def test_a_user_restores_and_learns_what_was_not_kept(world: MemoryClusters, top
     top.hdfs.set_owner("/data/t/a", "bob", "staff")
     expected = lose(top)
     world.user = "ann"
-    for _ in range(2):
-        assert "NOT KEPT: /data/t/a - group staff, owner bob\n" in snapshots("restore /data/t")
+    for option in ("", "--overwrite"):
+        output = snapshots(f"restore /data/t {option}", 1)
+        assert "NOT KEPT: /data/t/a - group staff, owner bob; a superuser's --overwrite" in output
     assert everything(top) | {"a": None} == expected | {"a": None}
     assert tree_of(top) == TREE
+    world.user = SUPERUSER
+    snapshots("restore /data/t --overwrite")
+    assert everything(top) == expected
 
 
 def test_a_user_reads_nothing_new(world: MemoryClusters, top: Place) -> None:
@@ -196,9 +201,9 @@ def test_what_differs_is_left_alone_unless_overwritten(world: MemoryClusters, to
     output = snapshots("restore /data/t", 1)
     assert "DIFFERS: /data/t/a - its content differs" in output
     assert "DIFFERS: /data/t/sub/b - the snapshot has other attributes: mode 644" in output
-    assert "NOT KEPT: /data/t/void - mode 755" in output
+    assert "DIFFERS: /data/t/void - the snapshot has other attributes: mode 755" in output
     assert tree_of(top) == TREE | {"a": b"other", "new": b"stays"}
-    snapshots("restore /data/t --overwrite")
+    assert tree_of(aside(snapshots("restore /data/t --overwrite"), top)) == {"a": b"other"}
     after = everything(top)
     assert after.pop("new")
     assert after == before
@@ -209,8 +214,9 @@ def test_what_differs_is_left_alone_unless_overwritten(world: MemoryClusters, to
 def test_entries_that_the_snapshot_lacks_stay_and_are_reported(
     top: Place, listed_max: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("hdfsd.snapshots.restore.LISTED_MAX", listed_max)
-    lose(top)
+    monkeypatch.setattr("hdfsd.snapshots.restore_walks.LISTED_MAX", listed_max)
+    take_snapshot("s", top.parent)
+    (top / "a").handle.delete()
     build(top, newer := {"0": b"new", "sub": None, "sub/c": b"new", "\u00e4": None})
     listed = snapshots("restore /data/t --dry-run").splitlines()
     assert sorted(line for line in listed if line.startswith("NEWER")) == [
@@ -230,13 +236,16 @@ def test_a_file_that_was_rewritten_in_place_or_is_open_differs(top: Place) -> No
     top.hdfs.set_times("/data/t/a", old.modified_ms, -1)
     with top.hdfs.reopen("/data/t/sub/b") as writer:
         writer.write(b"flushed")
-        assert snapshots("restore /data/t", 1).count("its content differs") == 2
+        assert "/data/t/a - its content differs" in snapshots("restore /data/t", 1)
+        assert "/data/t/sub/b - it has a writer" in snapshots("restore /data/t --exact", 1)
+    assert tree_of(top) == TREE | {"sub/b": b"secondflushed"}
 
 
 @pytest.mark.parametrize(("data", "code"), [(b"theirs", 1), (b"first", 0)])
 def test_a_concurrent_writer_keeps_its_file(
     world: MemoryClusters, top: Place, data: bytes, code: int
 ) -> None:
+    give(top, SUPERUSER)
     take_snapshot("s", top.parent)
     (top / "a").handle.delete()
     once_before(world, "rename2", lambda: (top / "a").handle.write(iter([data]), plain_file(0o22)))
@@ -244,13 +253,16 @@ def test_a_concurrent_writer_keeps_its_file(
     assert tree_of(top) == TREE | {"a": data}
 
 
-def test_another_kind_of_entry_is_never_replaced(top: Place) -> None:
-    lose(top)
+def test_another_kind_of_entry_is_moved_aside(top: Place) -> None:
+    before = lose(top)
     build(top, other := {"a": None, "sub": b"a file", "void": None})
-    output = snapshots("restore /data/t --overwrite", 1)
+    output = snapshots("restore /data/t", 1)
     assert "DIFFERS: /data/t/a - it is a directory, but was a file" in output
     assert "DIFFERS: /data/t/sub - it is a file" in snapshots("restore /data/t/sub/b", 1)
     assert tree_of(top) == other
+    output = snapshots("restore /data/t --overwrite")
+    assert tree_of(aside(output, top)) == {"a": None, "sub": b"a file"}
+    assert everything(top) == before
 
 
 def test_links_are_named_and_never_replaced(world: MemoryClusters, top: Place) -> None:
@@ -267,7 +279,7 @@ def test_links_are_named_and_never_replaced(world: MemoryClusters, top: Place) -
     link("/data/t/sub/empty")
     output = snapshots("restore /data/t --overwrite", 1)
     assert "FAIL: /data/t/lost - HDFS can't create symbolic links (a link to /there)" in output
-    assert "DIFFERS: /data/t/sub/empty - it is a link to /there, but was a file" in output
+    assert "DIFFERS: /data/t/sub/empty - it is a link to /there; move it away" in output
     assert "/data/t/kept" not in output
 
 

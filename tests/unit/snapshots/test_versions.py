@@ -67,3 +67,32 @@ def test_a_snapshot_that_the_user_may_not_enter_is_named(
     world.user = "eve"
     assert versions("/data/t/b") == ["wxyz"]
     assert "the snapshot v is left out" in caplog.text
+
+
+def test_a_directory_shows_its_files_and_their_changes(world: MemoryClusters) -> None:
+    data = world.place("/data")
+    (data / "t/sub").handle.delete()
+    build(data, {"t/new": b"12345", "t/b": b"1"})
+    take_snapshot("v", data)
+    newest, older, first = json.loads(snapshots("versions /data/t --json"))["versions"]
+    assert newest["contents"] == {
+        "files": 2,
+        "bytes": 6,
+        "added": 1,
+        "changed": 1,
+        "deleted": 2,
+        "partial": False,
+        "first_paths": {"added": ["new"], "changed": ["b"], "deleted": ["sub"]},
+    }
+    assert (older["contents"]["first_paths"]["changed"], first["contents"]["files"]) == (
+        ["sub/a"],
+        2,
+    )
+    assert "1 added (new); 1 changed (b); 2 deleted (sub)" in snapshots("versions /data/t")
+    lines = snapshots("versions /d*/t/{n,s}* --json").splitlines()
+    assert [json.loads(line)["path"] for line in lines] == ["/data/t/new", "/data/t/sub"]
+
+
+def test_a_renamed_snapshot_stays_as_old_as_it_was(world: MemoryClusters) -> None:
+    world.place("/").hdfs.snapshots.rename("/data", "y", "k")
+    assert versions("/data/t") == ["wx*", "kz"]

@@ -6,28 +6,45 @@ import argparse
 import json
 from datetime import datetime
 
+from hdfsd.base.control_characters import one_line
 from hdfsd.cli.snapshots.columns import print_columns
 from hdfsd.copying.places import Clients
 from hdfsd.fs.modes import permission_text
-from hdfsd.snapshots.versions import History, Version, live_place
+from hdfsd.snapshots.changes import KINDS
+from hdfsd.snapshots.choice import Snapshot
+from hdfsd.snapshots.versions import Version, histories, live_place
 
 _TITLES = ("SNAPSHOT", "TAKEN", "SNAPSHOTS", "PERMISSIONS", "OWNER", "SIZE", "MODIFIED", "")
 
 
 def declare(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("path", metavar="PATH")
-    parser.add_argument("--json", action="store_true", help="print JSON instead of a table")
+    parser.add_argument("paths", metavar="PATH", nargs="+", help="a path or a glob")
+    parser.add_argument("--json", action="store_true", help="print a line of JSON for each path")
 
 
 def run(clients: Clients, options: argparse.Namespace) -> int:
-    history = History(live_place(clients, options.path))
-    versions = history.versions()
-    if options.json:
-        paths = {"path": history.place.path, "directory": history.directory.path}
-        print(json.dumps({**paths, "versions": list(map(_facts, versions))}))
-        return 0
-    print_columns([_TITLES, *map(_row, versions)])
+    found = (one for text in options.paths for one in histories(live_place(clients, text)))
+    matched = [one for history in found for one in history.of_each_match()]
+    for history in matched:
+        versions = history.versions()
+        if options.json:
+            paths = {"path": history.place.path, "directory": history.directory.path}
+            print(json.dumps({**paths, "versions": list(map(_facts, versions))}))
+            continue
+        if len(matched) > 1:
+            print(one_line(f"{history.place.path}:"))
+        rows = [_TITLES, *map(_row, versions)]
+        if any(one.changes for one in versions):
+            more = [("FILES", "SINCE THE VERSION BEFORE"), *map(_contents, versions)]
+            rows = [
+                (*row[:5], own[0], *row[5:], own[1]) for row, own in zip(rows, more, strict=True)
+            ]
+        print_columns(rows)
     return 0
+
+
+def time_of(snapshot: Snapshot) -> str:
+    return "before " * snapshot.is_time_lost + local_time(snapshot.taken_ms)
 
 
 def local_time(time_ms: int, precision: str = "milliseconds") -> str:
@@ -42,21 +59,31 @@ def _row(version: Version) -> tuple[str, ...]:
     newest, status = version.snapshots[0], version.status
     return (
         newest.name,
-        local_time(newest.taken_ms),
+        time_of(newest),
         str(len(version.snapshots)),
         ("d" if status.is_directory else "-") + permission_text(status.mode),
         f"{status.owner}:{status.group}",
-        "-" if status.is_directory else str(status.length),
+        str((version.changes or status).length),
         local_time(status.modified_ms, "seconds"),
         "(current)" if version.is_current else "",
     )
 
 
+def _contents(version: Version) -> tuple[str, str]:
+    if (changes := version.changes) is None:
+        return "1", ""
+    said = [changes.describe(kind) for kind in KINDS if changes.counts[kind]]
+    return str(changes.files), "; ".join(
+        said + ["some directories are unreadable"] * changes.is_partial
+    )
+
+
 def _facts(version: Version) -> dict[str, object]:
-    newest, status = version.snapshots[0], version.status
+    newest, status, changes = version.snapshots[0], version.status, version.changes
     return {
         "snapshot": newest.name,
         "taken": local_time(newest.taken_ms),
+        "time_is_lost": newest.is_time_lost,
         "snapshots": [one.name for one in version.snapshots],
         "path": status.path,
         "type": "directory" if status.is_directory else "file",
@@ -66,4 +93,12 @@ def _facts(version: Version) -> dict[str, object]:
         "owner": status.owner,
         "group": status.group,
         "current": version.is_current,
+        "contents": changes
+        and {
+            "files": changes.files,
+            "bytes": changes.length,
+            **{kind: changes.counts[kind] for kind in KINDS},
+            "first_paths": changes.named,
+            "partial": changes.is_partial,
+        },
     }

@@ -1,0 +1,122 @@
+"""Adapter. Keeps what a restore replaces, in a directory that only the caller can enter.
+
+The trash is no place for that, because it is emptied. An entry lies in the directory under its
+absolute path. A rename can't leave an encryption zone, and the caller may not write everywhere, so
+one restore may need several such directories.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+
+from hdfsd.base.errors import FileNotFound, HdfsdError, RemoteFault, SafeModeFault
+from hdfsd.copying.places import Place
+from hdfsd.copying.tally import Tally
+from hdfsd.fs.filesystem_types import FileStatus
+from hdfsd.fs.mount_table import is_within
+from hdfsd.snapshots.outcomes import ASIDE, ASIDE_PREFIX, TEMPORARY_PREFIX, Differs
+from hdfsd.snapshots.restored_attributes import make_directory, zone_at
+from hdfsd.snapshots.versions import lineage
+from hdfsd.wire.messages import xattr
+
+
+def require_no_writer(entry: Place, status: FileStatus) -> None:
+    """Raises Differs if a client is writing this file or a file below this directory, or if that
+    can't be found out."""
+
+    def located(place: Place) -> Iterator[FileStatus]:
+        return place.hdfs.entries(place.path, located=True)
+
+    if status.symlink:  # A NameNode answers no question about the path of a link.
+        raise Differs(f"it is a link to {status.symlink.decode(errors='replace')}; move it away")
+    below = (one for _, one in entry.walk(list_entries=located))
+    for one in below if status.is_directory else located(entry):
+        if one.is_open and not one.name.startswith(TEMPORARY_PREFIX):
+            writer = "it" if one.path == entry.path else one.path
+            raise Differs(f"{writer} has a writer; repeat the restore when that has ended")
+
+
+class Aside:
+    """The directories of one run. Any thread may use them. Methods raise HdfsdError."""
+
+    def __init__(self, preferred: Place, label: str, tally: Tally) -> None:
+        """`preferred` is the directory in which to make one, if possible. `label` is unique."""
+        self._preferred, self._name, self._tally = preferred, ASIDE_PREFIX + label, tally
+        self._made: set[Place] = set()
+        self._last: tuple[Place, Place] | None = None
+        """The parent of the entry that was kept last, and the directory that has taken it."""
+        self._lock = threading.Lock()
+
+    def move(self, entry: Place, status: FileStatus) -> None:
+        """Moves a file or a tree aside, unless it is gone. Raises Differs if it has a writer."""
+        with suppress(FileNotFound):
+            require_no_writer(entry, status)
+            entry.hdfs.check_access(entry.parent.path, "WRITE")
+            self._keep(entry, lambda kept: entry.hdfs.move(entry.path, kept.path))
+
+    def keep_xattrs(self, entry: Place, xattrs: Iterable[xattr.XAttrProto]) -> None:
+        """Saves extended attributes of an entry that stays, on a directory of the same name."""
+
+        def save(kept: Place) -> None:
+            make_directory(kept, 0o700)
+            for one in xattrs:
+                kept.hdfs.attributes.set_xattr(kept.path, one)
+
+        self._keep(entry, save)
+
+    def _keep(self, entry: Place, put: Callable[[Place], None]) -> None:
+        with self._lock:
+            refusal = HdfsdError("it can't be moved aside")
+            for top in self._candidates(entry):
+                kept = top / entry.path.lstrip("/")
+                try:
+                    if self._last != (entry.parent, top):
+                        self._make(top, kept.parent)
+                    put(kept)
+                except RemoteFault as error:
+                    self._remove_empty(top, kept.parent)
+                    if isinstance(error, SafeModeFault):
+                        raise
+                    refusal = error
+                else:
+                    self._last = entry.parent, top
+                    return
+            raise refusal
+
+    def _candidates(self, entry: Place) -> Iterator[Place]:
+        """Yields the possible directories. Those close to the entry come last, because readers of
+        a table may stumble at a directory that they can't list."""
+        if self._last and self._last[0] == entry.parent:
+            yield self._last[1]
+        home = entry.at(entry.hdfs.home)
+        below = lineage(entry.parent)[len(lineage(self._preferred)) :]
+        for directory in (self._preferred, home, *below):
+            with suppress(RemoteFault):
+                if _can_take(directory, entry):
+                    yield directory / self._name
+
+    def _make(self, top: Place, parent: Place) -> None:
+        if top not in self._made:
+            make_directory(top, 0o700)
+            self._made.add(top)
+            self._tally.add(ASIDE, top)
+        parent.handle.make_directory()
+
+    def _remove_empty(self, top: Place, parent: Place) -> None:
+        self._last = None
+        with suppress(RemoteFault):
+            for directory in reversed(lineage(parent)[len(lineage(top)) - 1 :]):
+                directory.hdfs.delete(directory.path, False)
+            self._made.discard(top)
+
+
+def _can_take(directory: Place, entry: Place) -> bool:
+    if (status := directory.status()) is None:
+        return False
+    if is_within(directory.path, entry.path) and entry.path != "/":
+        return False
+    if status.is_encrypted or entry.hdfs.status(entry.parent.path).is_encrypted:
+        return zone_at(directory).id == zone_at(entry.parent).id
+    return True
