@@ -68,10 +68,10 @@ def lineage(place: Place) -> list[Place]:
 
 def mounted_status(place: Place) -> FileStatus | None:
     """Works like `status_at`, also for a path that a router maps to no nameservice."""
-    status = None
     with unless_unmounted():
-        status = status_at(place)
-    return status
+        if status := status_at(place):
+            return status
+    return None
 
 
 def snapshots_in(directory: Place) -> list[Snapshot]:
