@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import getpass
 import re
+import shlex
 from pathlib import Path
 
 import pytest
@@ -260,6 +261,25 @@ def test_versions_are_ordered_by_id_and_differ(cluster: MiniCluster, page: Page)
     details(page, "edited")
     expect(names).to_have_text(["old"])
     page.unroute_all(behavior="wait")
+
+
+def test_the_commands_restore_a_rewritten_directory(cluster: MiniCluster, page: Page) -> None:
+    def paste(row: Locator) -> None:
+        cluster.must(*shlex.split(row.locator("code").inner_text())[1:])
+
+    files = cluster.api.fs
+    files.pipe({"/lake/table/part-a": b"a", "/lake/table/part-b": b"b"})
+    cluster.must("dfsadmin", "-allowSnapshot", "/lake")
+    cluster.must("dfs", "-createSnapshot", "/lake", "good")
+    files.rm("/lake/table", recursive=True)
+    files.pipe_file("/lake/table/part-c", b"c")
+    browse(cluster, page, "/lake/table")
+    paste(rows(page, "Deleted entries").filter(has_text="part-a"))
+    assert files.ls("/lake/table", detail=False) == ["/lake/table/part-a", "/lake/table/part-c"]
+    page.locator("#path").get_by_role("link", name="lake").click()
+    details(page, "table")
+    paste(rows(page, "Earlier versions"))
+    assert files.ls("/lake/table", detail=False) == ["/lake/table/part-a", "/lake/table/part-b"]
 
 
 def test_a_standby_sends_writers_to_the_active_namenode(
