@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from hdfsd.snapshots.versions import snapshots_in
 from tests.support.distcp_runs import build, take_snapshot, tree_of
 from tests.support.fakes.memory_clusters import MemoryClusters, memory_clusters
 from tests.support.restore_runs import set_xattr, snapshots
@@ -96,3 +97,9 @@ def test_a_directory_shows_its_files_and_their_changes(world: MemoryClusters) ->
 def test_a_renamed_snapshot_stays_as_old_as_it_was(world: MemoryClusters) -> None:
     world.place("/").hdfs.snapshots.rename("/data", "y", "k")
     assert versions("/data/t") == ["wx*", "kz"]
+
+
+def test_a_snapshot_that_hadoop_has_marked_as_deleted_is_left_out(world: MemoryClusters) -> None:
+    marked = snapshots_in(world.place("/data"))[0]
+    world.place("/").hdfs.snapshots.rename("/data", "w", f"w#{marked.id}")
+    assert versions("/data/t") == ["x*", "yz"]

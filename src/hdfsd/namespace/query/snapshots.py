@@ -49,7 +49,8 @@ def snapshots(ns: Namespace, who: Principal, path: str) -> hdfs.SnapshotListingP
         entry = answer.snapshotListing.add(
             snapshotID=snapshot.snapshot_id,
             parent_fullpath=at.path.encode(),
-            isDeleted=False,
+            # An image of Hadoop may hold a snapshot that was deleted only by this change of name.
+            isDeleted=snapshot.name.endswith(f"#{snapshot.snapshot_id}"),
         )
         row = ns.snapshots.version_at(at.row, snapshot.snapshot_id)
         directory_status(ns, row, snapshot.name.encode(), entry.dirStatus)
