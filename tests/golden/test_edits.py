@@ -9,8 +9,9 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import CorruptData
-from hdfsd.editlog import codec, segment, xml
+from hdfsd.editlog import codec, segment
 from hdfsd.editlog.ops import OP_CLASSES, AddOp
+from tests.support.whole_steps import edits_document
 
 DATA = Path(__file__).parent / "data"
 RENDERED = sorted(path.name.removesuffix(".xml.gz") for path in DATA.glob("edits*.xml.gz"))
@@ -58,7 +59,7 @@ def test_rendered_as_hadoop_renders_it(name: str) -> None:
         for op, txid in codec.iter_ops(data, layout_version, offset, name)
     ]  # Hadoop omits these two fields.
     expected = read(f"{name.removesuffix('.edits')}.xml").decode()
-    assert "".join(xml.render(ops, layout_version)) == expected
+    assert edits_document(ops, layout_version) == expected
 
 
 def test_the_samples_hold_every_opcode() -> None:

@@ -1,4 +1,4 @@
-"""Programs written against a release keep working: nothing that it offered is gone."""
+"""A program that follows the user docs of the last release keeps working."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.interface.recorder import Interface, interface_of
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(300)]
 
-RECORDED = sorted(Path(__file__).parent.glob("recorded-*.json"))
+RECORDED = Path(__file__).with_name("recorded.json")
 OF_THE_EXTENSION = re.compile(r"Native(Answered|Declined)$|hdfsd_rpc_native_calls_total")
 """These counters exist only once the optional extension has been offered such a call."""
 WITHDRAWN = re.compile(r" SyncBlockOp|^fsck /missing: 0$")
@@ -30,9 +30,8 @@ def offered(cluster: Any) -> Interface:
     return interface_of(cluster.directory)
 
 
-@pytest.mark.parametrize("path", RECORDED, ids=lambda path: path.stem)
-def test_what_a_release_offered_is_still_there(path: Path, offered: Interface) -> None:
-    recorded = json.loads(path.read_text())
+def test_what_the_last_release_offered_is_still_there(offered: Interface) -> None:
+    recorded = json.loads(RECORDED.read_text())
     is_excused = re.compile(f"{OF_THE_EXTENSION.pattern}|{WITHDRAWN.pattern}").search
     lost = {
         part: sorted(filterfalse(is_excused, set(names) - offered[part]))
@@ -48,10 +47,6 @@ def test_every_daemon_names_the_version_of_hadoop_first(cluster: Any) -> None:
         ours = [bean for bean in beans if not bean["name"].startswith("java.lang:")]
         found = [(bean["Version"], bean["SoftwareVersion"]) for bean in ours]
         assert found == [(f"3.4.1, hdfsd {__version__}", "3.4.1")], row["id"]
-
-
-def test_all_releases_are_recorded() -> None:
-    assert {f"recorded-{number}" for number in range(1, 9)} <= {path.stem for path in RECORDED}
 
 
 def test_the_recorder_knows_every_command() -> None:

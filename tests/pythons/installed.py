@@ -15,7 +15,7 @@ from pathlib import Path
 from hdfsd.testing import Cluster
 
 PATIENT = {"ha.health-monitor.rpc-timeout.ms": 60_000}
-LATE_IMPORTS = ("ldap3", "hdfsd.io.locks.zookeeper", "hdfsd.compat.native_files")
+LATE_IMPORTS = ("ldap3", "hdfsd.io.locks.zookeeper")
 """Modules that depend on the installed libraries, and that these clusters would not import."""
 
 

@@ -32,7 +32,6 @@ SETTINGS = {
     for node in module.body
     if isinstance(node, ast.ClassDef)
     and node.name != "DataDirectory"  # Its objects are only found in tuples.
-    and path.parent.name != "compat"  # Only programs of earlier releases read those.
 }
 GROUPS_OF_SETTINGS = ("settings.", "limits.", "replication.", "safemode.")
 VALUES = {

@@ -14,11 +14,12 @@ from xml.etree import ElementTree
 
 import pytest
 
-from hdfsd.editlog import codec, ops, segment, xml
+from hdfsd.editlog import codec, ops, segment
 from tests.interop.clusters import ONE_OF_OURS, MixedCluster, SingleCluster
 from tests.interop.hadoop import HADOOP, Hadoop, NewHadoop
 from tests.interop.namespace_work import prepare_local, work
 from tests.support.waiting import wait_for
+from tests.support.whole_steps import edits_document
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(300)]
 
@@ -124,7 +125,7 @@ def test_hadoop_reads_our_edits(cluster: MixedCluster, directory: str) -> None:
         layout_version, offset = segment.read_header(data, path.name)
         found = list(codec.iter_ops(data, layout_version, offset, path.name))
         shown = cluster.shell.xml_of("oev", path)
-        assert shown == "".join(xml.render(iter(found), layout_version)), path.name
+        assert shown == edits_document(iter(found), layout_version), path.name
         assert [txid for _, txid in found] == list(range(last_txid + 1, last_txid + 1 + len(found)))
         last_txid += len(found)
         seen |= {type(op) for op, _ in found}

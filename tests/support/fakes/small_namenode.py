@@ -16,7 +16,6 @@ from typing import Any, TypeVar
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo, StorageInfo, TxId
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.compat.functions import load_image
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog import codec
@@ -57,6 +56,7 @@ from tests.support.fakes.clocks import ManualClock
 from tests.support.fakes.kerberos import FakeLogin
 from tests.support.fakes.memory_journal import JournalContent
 from tests.support.sizes import sizes_of, with_drawn_steps
+from tests.support.whole_steps import load_image
 
 T = TypeVar("T")
 POOL = "BP-1-127.0.0.1-1"

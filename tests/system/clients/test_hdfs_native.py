@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import asyncio
 import hashlib
 import os
 import random
-import subprocess
-import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -15,10 +12,6 @@ from typing import Any
 import pytest
 from hdfs_native import Client, WriteOptions
 
-from hdfsd.base.errors import FileNotFound
-from hdfsd.compat.native_files import NativeFiles
-from hdfsd.config.settings.client import ClientSettings
-from hdfsd.io.site import read_configuration
 from tests.support.real.mini_cluster import MiniCluster
 from tests.system.witnesses import client_of, digest, read_whole, wait_for_replicas
 
@@ -222,38 +215,3 @@ def test_many_small_files_from_8_writers(cluster: MiniCluster, files: int) -> No
     assert len(written) == files
     assert [known for _, known in written] == read
     assert client.get_content_summary(f"/small{files}").file_count == files
-
-
-def test_the_former_adapter_works_without_the_library(
-    cluster: MiniCluster, client: Client, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setitem(sys.modules, "hdfs_native", None)
-    conf = read_configuration(str(cluster.conf_dir))
-    files = NativeFiles(conf, ClientSettings.from_configuration(conf), "hdfsd")
-    path = "/former/adapter"
-    with pytest.raises(FileNotFound):
-        list(files.read(path, 0))
-    files.write(path, iter([b"replaced"]))
-
-    async def write_within_an_event_loop() -> None:
-        files.write(path, iter([b"ab", b"cd"]))
-
-    asyncio.run(write_within_an_event_loop())
-    assert client.get_file_info(path).permission == 0o644
-    for start in (0, 3, 4, 9):
-        assert b"".join(files.read(path, start)) == b"abcd"[start:]
-
-
-def test_an_unfinished_read_of_the_former_adapter_lets_the_program_end(
-    cluster: MiniCluster, client: Client
-) -> None:
-    write(client, "/unfinished-read", b"data")
-    program = f"""
-from hdfsd.compat.native_files import ClientSettings, NativeFiles
-from hdfsd.io.site import read_configuration
-conf = read_configuration({str(cluster.conf_dir)!r})
-files = NativeFiles(conf, ClientSettings.from_configuration(conf), "hdfsd")
-chunks = files.read("/unfinished-read", 0)
-assert next(chunks) == b"data"
-"""
-    subprocess.run([sys.executable, "-c", program], check=True, timeout=120)

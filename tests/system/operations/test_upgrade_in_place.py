@@ -124,35 +124,6 @@ def test_a_namenode_and_its_children_outlive_their_installation(site: Site) -> N
     assert not {"checkpoint-fails", "daemon-outdated"} & site.rules()
 
 
-@pytest.mark.parametrize("commit", [pytest.param("52888e77", marks=pytest.mark.soak), "bbabd438"])
-@pytest.mark.parametrize("restarts", [False, pytest.param(True, marks=pytest.mark.soak)])
-@pytest.mark.soak
-def test_a_namenode_of_an_earlier_release_still_saves(
-    site: Site, commit: str, restarts: bool
-) -> None:
-    archive = subprocess.run(
-        ["git", "archive", f"{commit}:src"], cwd=ROOT, capture_output=True, check=False
-    )
-    if archive.returncode:
-        pytest.skip(f"no commit {commit} here; try git fetch --unshallow")
-    installed = site.packages / "hdfsd"
-    present = installed.rename(site.directory / "present")
-    subprocess.run(["tar", "-x", "-C", site.packages], input=archive.stdout, check=True)
-    shutil.copytree(present / "wire/pb", installed / "wire/pb")
-    site.start_namenode()
-    if restarts:  # The NameNode then has its own code for loading, but not that for saving.
-        site.run("dfsadmin", "-saveNamespace")
-        site.start("namenode", "up: RPC")
-    shutil.rmtree(installed)
-    present.rename(installed)
-
-    site.save_rollback_image()
-    site.fail_to_save()
-    assert {"checkpoint-fails", "daemon-outdated"} <= site.rules()
-    site.start("namenode", "up: RPC")
-    assert site.run("dfs", "-count", "/").split()[0] == "10606"
-
-
 def test_the_doctor_finds_an_older_gateway_on_its_machine(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:

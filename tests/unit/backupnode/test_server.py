@@ -10,7 +10,6 @@ from hdfsd.backupnode.checkpoint_node import CheckpointNode
 from hdfsd.backupnode.registration import Rejected
 from hdfsd.backupnode.stream_position import Phase
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.compat.functions import load_image
 from hdfsd.editlog import files
 from hdfsd.namenode.background.loader import replay_local
 from hdfsd.namenode.edits.local_edits import LocalEdits
@@ -20,6 +19,7 @@ from hdfsd.sim.ports.world import Process
 from tests.support.fakes.namenode_copies import Copies
 from tests.support.fakes.single_namenode import SingleNameNode, images
 from tests.support.waiting import until
+from tests.support.whole_steps import load_image
 
 MINUTES = 600
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+from dataclasses import replace
 
 import pytest
 
@@ -75,9 +76,11 @@ class World:
     encode_replicas = staticmethod(encode_replicas)
     varint = staticmethod(varint)
 
-    def __init__(self, *, active=True, seed=0, racks=None, **settings):
+    def __init__(self, *, active=True, seed=0, racks=None, column_rows_min=None, **settings):
         settings = {"safemode": SafemodeSettings(extension_ms=0), **settings}
         self.settings = BlockSettings(**settings)
+        if column_rows_min is not None:
+            self.settings.sizes = replace(self.settings.sizes, block_columns_from=column_rows_min)
         self.manager = BlockManager(self.settings, SeededDice(seed), INFO, racks)
         self.now_ms = 1_000
         self.registrations = {}

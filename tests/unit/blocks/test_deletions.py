@@ -4,9 +4,13 @@ from itertools import product
 
 from hdfsd.base.containers.paged_dict import PagedDict
 from hdfsd.blocks.deletions import Deletions
-from hdfsd.blocks.packed_deletions import pack
+from hdfsd.blocks.packed_deletions import pack, unpack
 
 DELETION = (100, 1001, 5)
+
+
+def take(deletions, limit):
+    return iter(unpack(deletions.take_records(limit)))
 
 
 def of(*block_ids):
@@ -23,13 +27,13 @@ def test_the_latest_deletion_counts_however_it_was_added():
     deletions.add(4, DELETION)
     deletions.discard(5)
     assert (len(deletions), deletions.get(3)) == (4, newer)
-    assert dict(deletions.take(4)) == {1: DELETION, 2: newer, 3: newer, 4: DELETION}
+    assert dict(take(deletions, 4)) == {1: DELETION, 2: newer, 3: newer, 4: DELETION}
     assert deletions.is_settled
 
 
 def test_taken_deletions_are_removed():
     deletions = of(1, 2, 3)
-    assert list(deletions.take(2)) == [(1, DELETION), (2, DELETION)]
+    assert list(take(deletions, 2)) == [(1, DELETION), (2, DELETION)]
     assert (len(deletions), deletions.get(2), deletions.get(3)) == (1, None, DELETION)
 
 
@@ -37,7 +41,7 @@ def test_what_was_put_off_takes_turns_with_the_others():
     deletions = of(1, 2, 3)
     turns = []
     for _ in range(5):
-        taken = [block_id for block_id, _ in deletions.take(2)]
+        taken = [block_id for block_id, _ in take(deletions, 2)]
         turns.append(taken)
         for block_id in taken:
             deletions.postpone(block_id, DELETION)
@@ -48,13 +52,13 @@ def test_a_steady_flow_of_new_ones_does_not_keep_the_postponed_ones_waiting():
     """Each of them gets its turn, in whatever page of the dict it is."""
     first = range(0, 50_000, 5_000)
     deletions = of(*first)
-    for block_id, deletion in deletions.take(len(first)):
+    for block_id, deletion in take(deletions, len(first)):
         deletions.postpone(block_id, deletion)
     seen = set()
     for turn in range(5):
         for new in range(10):
             deletions.add(100_000 + 10 * turn + new, DELETION)
-        taken = dict(deletions.take(4))
+        taken = dict(take(deletions, 4))
         assert len(taken) == 4
         again = set(taken).intersection(first)
         assert len(again) == 2
@@ -66,7 +70,7 @@ def test_a_steady_flow_of_new_ones_does_not_keep_the_postponed_ones_waiting():
 
 def test_it_is_found_and_discarded_wherever_it_waits():
     deletions = of(1, 2)
-    ((first, _),) = deletions.take(1)
+    ((first, _),) = take(deletions, 1)
     deletions.postpone(first, DELETION)
     assert (deletions.get(1), deletions.get(2), len(deletions)) == (DELETION, DELETION, 2)
     deletions.add(1, (100, 1002, 6))
@@ -75,7 +79,7 @@ def test_it_is_found_and_discarded_wherever_it_waits():
     deletions.discard(2)
     deletions.discard(2)
     assert not len(deletions)
-    assert list(deletions.take(1)) == []
+    assert list(take(deletions, 1)) == []
 
 
 def test_all_of_them_move_at_once():
@@ -112,7 +116,7 @@ def test_an_absorbed_deletion_replaces_a_packed_one():
     deletions.add_all(pack(product((1, 2), [DELETION])))
     others[1] = newer = (100, 1002, 6)
     deletions.absorb(others)
-    assert sorted(deletions.take(9)) == [(1, newer), (2, DELETION)]
+    assert sorted(take(deletions, 9)) == [(1, newer), (2, DELETION)]
 
 
 def test_a_report_is_awaited_for_one_stamp():

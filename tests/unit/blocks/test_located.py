@@ -2,6 +2,8 @@ from __future__ import annotations
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.blocks import located
+from hdfsd.blocks.columns.commands import deletion_command
+from hdfsd.blocks.packed_deletions import pack
 from hdfsd.wire.integers import int64
 from hdfsd.wire.messages import datanode, hdfs
 
@@ -91,7 +93,7 @@ def test_commands_are_complete_on_the_wire(world):
         located.register_command(),
         located.finalize_command(world.POOL),
         located.transfer_command([(what, [target])], world.POOL),
-        located.invalidate_command([what], world.POOL),
+        deletion_command(pack([(what.block_id, (what.num_bytes, what.gen_stamp, 0))]), world.POOL),
         located.recovery_command([recovery], world.POOL),
     ]
     kind = datanode.DatanodeCommandProto

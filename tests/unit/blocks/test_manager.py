@@ -1,56 +1,14 @@
-"""The block manager as a whole: the members of earlier releases, and two NameNodes."""
+"""The block manager as a whole: two NameNodes that follow the same DataNodes."""
 
 from __future__ import annotations
 
 import random
-import re
 
 import pytest
 
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.compat import read_table
-from hdfsd.sim.blocks.seeds import run_seed
 from hdfsd.wire.messages import datanode
 from tests.support.sizes import draw_default_sizes, kinds_of
 from tests.unit.blocks.manager_parts.arrange import Kind
-
-# --- programs written for earlier releases ------------------------------------------------------
-
-RELEASED_MEMBERS = """
-add_block rules add_complete_blocks note_block add_copy is_truncate_copy update_block reopen_block
-remove_blocks set_replication move_blocks set_legacy_limit update_gen_stamp become_active
-stop_following become_standby finish_loading enter_safe_mode leave_safe_mode check_safe_mode tick
-sends_commands choose_targets choose_additional storages set_expected expected state inode_of stored
-commit_block is_complete is_committed is_under_recovery truncating_to unfinished_truncations
-has_minimum_replicas is_sufficiently_replicated location_count check_complete can_recover
-start_recovery finish_recovery recovery_id located_block for_locating prepared_location
-new_located_block bytes_in_future queued_message_count fs_stats datanode_report
-datanode_storage_report register heartbeat connected disconnected lifeline process_report
-received_and_deleted report_bad_blocks error_report node active settings datanodes blocks cached
-safe_mode redundancy decommission slow
-"""
-
-
-def test_the_members_of_earlier_releases_lead_to_their_parts(world):
-    manager = world.manager
-    assert [name for name in RELEASED_MEMBERS.split() if not hasattr(manager, name)] == []
-    node, what = world.add_node("a"), world.block(0)
-    manager.add_block(16386, what, 1, False)
-    world.received("a", what)
-    assert manager.stored(what.block_id) == what
-    assert manager.node("uuid-a") is node
-    assert manager.expected(what.block_id) == manager.storages(["uuid-a"], ["a-s0"]) != []
-    assert (manager.active, manager.sends_commands, manager.queued_message_count) == (True, True, 0)
-    manager.enter_safe_mode()
-    assert not manager.sends_commands
-
-
-def test_hdfsd_works_without_the_members_of_earlier_releases(monkeypatch):
-    """mypy finds their use in typed code; a simulated cluster also runs the untyped paths."""
-    for name in re.findall(r"\tBlockManager\.(\w+)\t", read_table("members")):
-        monkeypatch.delattr(BlockManager, name)
-    assert not run_seed(2).failure
-
 
 # --- two NameNodes ------------------------------------------------------------------------------
 #

@@ -10,8 +10,6 @@ from typing import Any
 import pytest
 
 from hdfsd.copying import tree_copy
-from hdfsd.copying.rules import Rules
-from hdfsd.copying.tally import Stopped, Tally
 from tests.support.distcp_runs import Tree, build, distcp, take_snapshot, tree_of
 from tests.support.fakes.memory_clusters import MemoryClusters, memory_clusters
 
@@ -151,9 +149,6 @@ def test_a_vanished_source_deletes_nothing(world: MemoryClusters) -> None:
     build(target, {"extra": b""})
     world.before_call = remove_source
     assert distcp("-update", "-delete", source, target).code == 25
-    released: Any = tree_copy.TreeCopy(world.clients, Rules(), Tally(), "job")
-    with released, pytest.raises(Stopped, match="has vanished"):
-        released.prune(target, source.__truediv__)
     assert tree_of(target) == TREE | {"extra": b""}
 
 

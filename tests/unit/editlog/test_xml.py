@@ -13,6 +13,7 @@ from hdfsd.editlog.ops import (
     SetOwnerOp,
     StartLogSegmentOp,
 )
+from tests.support.whole_steps import edits_document
 
 
 def test_the_xml_of_an_op_omits_only_a_copy_of_another_field() -> None:
@@ -26,7 +27,7 @@ def test_the_xml_of_an_op_omits_only_a_copy_of_another_field() -> None:
 
 
 def test_a_document_has_a_header_and_one_record_per_op() -> None:
-    assert "".join(xml.render([(StartLogSegmentOp(), 7)], -67)) == (
+    assert edits_document([(StartLogSegmentOp(), 7)], -67) == (
         '<?xml version="1.0" encoding="UTF-8" standalone="yes"?>\n'
         "<EDITS>\n"
         "  <EDITS_VERSION>-67</EDITS_VERSION>\n"

@@ -6,11 +6,10 @@ import socket
 
 import pytest
 
-from hdfsd.base.errors import ConfigError, ConnectFailed, NotBuilt, SnapshotReadOnly
+from hdfsd.base.errors import ConfigError, ConnectFailed, NotBuilt
 from hdfsd.base.ids import Address
-from hdfsd.compat.native_files import NativeFiles, fault_of
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.proxy_providers import KEY, PACKAGE, Search
+from hdfsd.config.proxy_providers import KEY, Search
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.fs.filesystems import HdfsFileSystem
 
@@ -27,11 +26,6 @@ def file_system(authority: str, **values: str) -> HdfsFileSystem:
     return HdfsFileSystem(conf, ClientSettings.from_configuration(conf), authority)
 
 
-def native_values(authority: str, **values: str) -> dict[str, str]:
-    conf = Configuration.parse([], {**HA, **values})
-    return NativeFiles(conf, ClientSettings.from_configuration(conf), authority).values()
-
-
 def test_a_nameservice_has_all_its_namenodes_an_address_itself() -> None:
     both = [Address("h1", 8020), Address("h2", 8020)]
     assert file_system("ns").namenodes == both
@@ -42,58 +36,11 @@ def test_a_nameservice_has_all_its_namenodes_an_address_itself() -> None:
         _ = file_system("h9:port").namenodes
 
 
-@pytest.mark.parametrize(
-    ("authority", "key", "name", "told"),
-    [
-        ("ns", "ns", "ConfiguredFailoverProxyProvider", "ConfiguredFailoverProxyProvider"),
-        ("ns", "ns", "ObserverReadProxyProvider", "ObserverReadProxyProvider"),
-        ("ns", "ns", "RequestHedgingProxyProvider", "ConfiguredFailoverProxyProvider"),
-        ("h9:9000", "h9", "IPFailoverProxyProvider", "ConfiguredFailoverProxyProvider"),
-    ],
-)
-def test_hdfs_native_is_told_of_a_provider_that_it_knows(
-    authority: str, key: str, name: str, told: str
-) -> None:
-    native = native_values(authority, **{f"{KEY}.{key}": f"{PACKAGE}.{name}"})
-    assert native[f"{KEY}.{key}"] == f"{PACKAGE}.{told}"
-    assert native["dfs.nameservices"] == "ns"
-
-
-def test_hdfs_native_gets_plain_lists_and_addresses() -> None:
-    values = {
-        "dfs.nameservices": "\n ns,\n",
-        "dfs.ha.namenodes.ns": "nn1\nnn2,",
-        "dfs.namenode.rpc-address.ns.nn1": "hdfs://h1:8020/",
-    }
-    native = native_values("ns", **values)
-    assert {key: native[key] for key in HA} == HA
-
-
 def test_an_unknown_provider_is_refused_before_anything_is_asked() -> None:
     unknown = file_system("ns", **{f"{KEY}.ns": "org.example.Provider"})
     with pytest.raises(NotBuilt, match=r"org\.example\.Provider"):
         unknown.status("/f")
     unknown.close()
-
-
-@pytest.mark.parametrize(
-    "text",
-    [
-        'RPCError("org.apache.hadoop.hdfs.protocol.SnapshotAccessControlException",'
-        ' "Modification of \\"x\\"\\n\\tat org.apache.Some.place(Some.java:1)\\n")',
-        "RPC error: org.apache.hadoop.hdfs.protocol.SnapshotAccessControlException"
-        ' Modification of "x"\n\tat org.apache.Some.place(Some.java:1)',
-    ],
-)
-def test_errors_of_hdfs_native_become_the_namenodes_own(text: str) -> None:
-    fault = fault_of(text)
-    assert isinstance(fault, SnapshotReadOnly)
-    assert fault.message == 'Modification of "x"'
-
-
-def test_what_hdfs_native_says_itself_is_its_first_line() -> None:
-    assert str(fault_of("no DataNode answers\nmore")) == "no DataNode answers"
-    assert str(fault_of("")) == "hdfs-native gave no reason"
 
 
 def test_a_namenode_without_ha_is_tried_for_seconds_not_minutes(

@@ -11,7 +11,7 @@ import pytest
 from hdfsd.base.errors import ConfigError, QuorumLost
 from hdfsd.base.ids import Address
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.quorum.channels import JournalChannels, KnownMembers
+from hdfsd.quorum.channels import JournalChannels
 from hdfsd.storage.journal_members import Membership
 from tests.support.edit_frames import frames
 from tests.support.fakes.simulated_quorum import REFUSE, SILENT, Quorum, nodes, simulated, takes
@@ -173,7 +173,3 @@ async def test_only_a_read_without_a_majority_waits_for_the_record_of_the_rest(
         quorum.disturb("12", method)
         with takes(wait_s), pytest.raises(QuorumLost):
             await call()
-
-
-def test_the_time_out_for_further_records_keeps_its_former_name() -> None:
-    assert KnownMembers(patience_ms=7).timeout_ms == 7  # type: ignore[call-arg]

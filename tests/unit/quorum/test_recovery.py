@@ -10,7 +10,6 @@ import pytest
 
 from hdfsd.base.errors import InvariantBroken
 from hdfsd.base.ids import Epoch, NodeId, TxId
-from hdfsd.compat.journal_steps import is_finalized_everywhere
 from hdfsd.quorum.recovery import PrepareAnswer, RecoveryDecision, SegmentCopy, decide
 
 JOURNALS = ("jn1", "jn2", "jn3")
@@ -388,16 +387,3 @@ def test_the_model_finds_planted_bugs(model: Model) -> None:
     """Hadoop's JournalNodes have the last two bugs; they only cause harm with three writers."""
     with pytest.raises(Violation):
         model.explore()
-
-
-def test_a_recovery_is_needless_only_if_every_journal_has_finalized_its_own_copy() -> None:
-    copy = SegmentCopy(TxId(1), TxId(5), finalized=True)
-    done = PrepareAnswer(NodeId("jn"), copy, Epoch(0), Epoch(1), TxId(5))
-    assert is_finalized_everywhere([done] * 3, 3)
-    assert not is_finalized_everywhere([done] * 2, 3)
-    for third in (
-        replace(done, segment=None),
-        replace(done, segment=replace(copy, finalized=False)),
-        replace(done, accepted_epoch=Epoch(2)),
-    ):
-        assert not is_finalized_everywhere([done, done, third], 3)

@@ -12,6 +12,7 @@ from hdfsd.editlog.files import inprogress_name
 from hdfsd.journal import layout
 from hdfsd.journal.effects import NoteCommitted, PersistPromise
 from hdfsd.quorum import takeover
+from hdfsd.quorum.failures import UnusableSource
 from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
 from hdfsd.quorum.restore_point import RESTORED_EPOCH
 from hdfsd.sim.journals import CURRENT_DIR
@@ -308,7 +309,7 @@ async def test_other_sources_are_tried_while_they_are_a_majority(
     await quorum.resize(members)
     await quorum.writer(5)
     quorum.disturb(members, "accept_recovery", fail_to_fetch)
-    with pytest.raises(takeover.UnusableSource, match="acceptRecovery"):
+    with pytest.raises(UnusableSource, match="acceptRecovery"):
         await quorum.journal().recover()
     assert (
         len({one.fromURL for _, method, one in quorum.calls if method == "accept_recovery"})
@@ -452,17 +453,3 @@ async def test_a_queued_proposal_is_not_sent_in_the_next_epoch(quorum: Quorum) -
     assert await quorum.journal().recover() == 7
     accepts = [one for _, method, one in quorum.calls if method == "accept_recovery"]
     assert {(one.reqInfo.epoch, one.stateToAccept.endTxId) for one in accepts} == {(2, 9), (3, 7)}
-
-
-@simulated
-async def test_the_released_functions_take_over_in_two_calls(quorum: Quorum) -> None:
-    await write_unevenly(quorum)
-    channels = quorum.journal().channels
-    quorum.disturb("3", "prepare_recovery")
-    assert await takeover.new_epoch(channels, None, 0) == (2, 1)
-    assert await takeover.recover_segment(channels, TxId(1)) == 9
-    assert channels.lineage.proposals == ((2, 1, 9, 1),)
-    quorum.disturb("2", "new_epoch", SILENT)
-    quorum.disturb("3", "new_epoch", IOFault("Proposed epoch 3 <= last promise 3"))
-    with pytest.raises(takeover.Stalled):
-        await takeover.new_epoch(channels, None, 0)

@@ -77,26 +77,6 @@ def test_a_call_that_has_waited_for_its_state_id_can_still_be_repeated() -> None
     run(story, policy=CallPolicy(stages=stages))
 
 
-def test_programs_for_earlier_releases_assign_single_stages() -> None:
-    def closed(method: Method) -> None:
-        raise StandbyError("closed")
-
-    async def story(world: World) -> None:
-        policy, talk, seen = world.server.policy, world.connect(), []
-        policy.look_up = lambda caller: seen.append(caller.user)
-        for gate in (closed, None):
-            policy.gate = gate
-            assert policy.gate is gate
-            talk.call("getFileInfo", FileInfo(src="/a"), 1)
-        assert [answer.fault and answer.fault.message for answer in talk.answers()] == [
-            "closed",
-            None,
-        ]
-        assert seen == ["alice", "alice"]
-
-    run(story)
-
-
 def test_a_held_retry_is_served_unless_a_later_attempt_has_arrived() -> None:
     takeovers: list[asyncio.Future[bool]] = []
 

@@ -6,7 +6,6 @@ from random import Random
 import pytest
 
 from hdfsd.base.containers.column_values import divided, values_at
-from hdfsd.compat.functions import are_alike
 
 
 @pytest.mark.parametrize("count", [0, 1, 63, 64, 500])
@@ -17,7 +16,6 @@ def test_results_are_those_of_a_loop(count: int, choices: tuple[int, ...]) -> No
     rows = array("i", random.sample(range(600), count))
     values = values_at(column, rows)
     assert list(values) == [column[row] for row in rows]
-    assert are_alike(values) == (len(set(values)) <= 1)
     found, others = divided(column, rows, 2)
     assert list(found) == [row for row in rows if column[row] == 2]
     assert list(others) == [row for row in rows if column[row] != 2]

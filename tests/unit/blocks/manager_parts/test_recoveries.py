@@ -15,9 +15,7 @@ def test_any_recovery_finishes_a_truncation(world):
     assert world.manager.status.truncating_to(what.block_id) is None
     world.manager.edits.reopen_block(what.block_id, truncate_to=40)
     assert world.manager.status.truncating_to(what.block_id) == 40
-    assert world.manager.status.unfinished_truncations() == [16386]
     assert world.manager.recoveries.start_recovery(what.block_id, 1002, world.now_ms)
-    assert world.manager.status.unfinished_truncations() == [], "somebody is at it"
     ((recovering,),) = (command.recoveryCmd.blocks for command in world.heartbeat("a"))
     assert (recovering.truncateBlock.numBytes, recovering.newGenStamp) == (40, 1002)
     agreed = world.block(0, 40, 1002)

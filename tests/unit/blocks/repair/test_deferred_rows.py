@@ -24,6 +24,6 @@ def test_a_round_evaluates_what_an_unfinished_report_has_added(world):
     world.add_replicas("a", what)
     world.add_node("b")
     (report,) = world.report_request("b", [(what.block_id, 100, 1001, 0)]).reports
-    list(world.manager.reconciler.full_report(world.storage("b"), report))
+    list(world.manager.reconciler.full_reports({world.storage("b"): report}))
     world.tick()
     assert world.counts(what).excess == 1

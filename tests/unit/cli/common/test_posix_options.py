@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import pytest
 
+from hdfsd.base.command_syntax import Argument, Option, Syntax
 from hdfsd.base.errors import UsageError
-from hdfsd.compat.option_parsers import Option, PosixOptions
+from hdfsd.cli.common.posix_options import parse_posix
 
-OPTIONS = PosixOptions(
-    (
-        Option("i", "inputFile", takes_value=True, is_needed=True),
-        Option("t", "temp", takes_value=True),
-        Option("h", "help"),
-        Option("step", takes_value=True),
-        Option("sp"),
-        Option("m", "max"),
-        Option("n", "many"),
-    )
+VALUE = Argument("<value>")
+SYNTAX = Syntax(
+    Option("-i", VALUE, alias="--inputFile", required=True),
+    Option("-t", VALUE, alias="--temp"),
+    Option("-h", alias="--help"),
+    Option("-step", VALUE),
+    Option("-sp"),
+    Option("-m", alias="--max"),
+    Option("-n", alias="--many"),
 )
 
 GOOD = [
@@ -42,11 +42,11 @@ BAD = [
 
 @pytest.mark.parametrize(("words", "found"), GOOD)
 def test_good(words: str, found: dict[str, str]) -> None:
-    assert OPTIONS.parse(words.split()) == found
+    assert parse_posix(SYNTAX, words.split()) == found
 
 
 @pytest.mark.parametrize(("words", "text"), BAD)
 def test_bad(words: str, text: str) -> None:
     with pytest.raises(UsageError) as caught:
-        OPTIONS.parse(words.split())
+        parse_posix(SYNTAX, words.split())
     assert str(caught.value) == text

@@ -4,26 +4,18 @@ from __future__ import annotations
 
 import pytest
 
+from hdfsd.base.command_syntax import MANY, Argument, Option, Syntax
 from hdfsd.base.errors import UsageError
 from hdfsd.cli.common.paths_and_commands import Options
 from hdfsd.cli.common.valued_options import integer
-from hdfsd.compat.option_parsers import parse_options, pop_option
-
-
-def test_an_option_with_its_value_is_taken_out_wherever_it_is() -> None:
-    words = ["a", "-n", "name", "b", "--", "-v", "c"]
-    assert pop_option(words, "-n") == "name"
-    assert words == ["a", "b", "--", "-v", "c"]
-    assert pop_option(words, "-v") is None
-    with pytest.raises(UsageError, match=r"option -n requires 1 argument\."):
-        pop_option(["a", "-n"], "-n")
 
 
 def test_the_last_words_are_never_a_value() -> None:
     """CommandFormat.parse with addOptionWithValue."""
 
     def parsed(*words: str) -> Options:
-        return parse_options(words, ("f",), 1, valued=("t", "q"))
+        valued = (Option(name, Argument("<value>")) for name in ("-t", "-q"))
+        return Options.parse(Syntax("-f", *valued, least=1, most=MANY), words)
 
     chosen = parsed("-t", "4", "-f", "-q", "5", "a", "b")
     assert (chosen.values, chosen.arguments, "f" in chosen) == (

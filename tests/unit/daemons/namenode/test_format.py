@@ -21,7 +21,6 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import NamespaceInfo, StorageInfo, TxId
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.compat.functions import load_image
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.namenode import bootstrap, copied_edits, name_directories, shared_edits
 from hdfsd.daemons.namenode import format as formatting
@@ -45,6 +44,7 @@ from hdfsd.storage.version_file import parse
 from hdfsd.wire.messages import hdfs_server, namenode
 from tests.support.fakes.memory_journal import JournalContent
 from tests.support.fakes.small_namenode import HA_KEYS, INFO, settings
+from tests.support.whole_steps import load_image
 
 FORCE = FormatOptions(force=True)
 SILENT = FormatOptions(interactive=False)

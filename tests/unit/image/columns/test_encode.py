@@ -2,19 +2,25 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from hdfsd.image.columns.decode import Positions
 from hdfsd.image.columns.encode import (
-    compose,
+    Part,
     constant,
     fixed64,
     joined,
     long,
     message,
+    number,
     only,
+    size_of,
+    text,
     varint,
 )
 from tests.unit.image.columns.test_decode import cursors
@@ -22,6 +28,14 @@ from tests.unit.image.columns.test_decode import varint as one_varint
 
 pytestmark = pytest.mark.usefixtures("both_twins")
 VALUES = st.integers(0, 2**49 - 1)
+
+
+def compose(
+    before: list[Part], texts: Sequence[bytes], after: list[Part]
+) -> tuple[bytes, Positions]:
+    """Builds length-delimited messages, each from fields, a text and more fields."""
+    parts = [*before, text(texts), *after]
+    return joined([*number(size_of(parts)), *parts])
 
 
 def numbers(*values: int) -> np.ndarray:

@@ -11,7 +11,6 @@ import pytest
 from hdfsd.base.errors import CorruptData, StorageError
 from hdfsd.base.ids import InodeId, NamespaceInfo, StorageInfo, TxId
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.compat.functions import load_image
 from hdfsd.namenode.background.loader import replay_local
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
@@ -24,6 +23,7 @@ from tests.support.fakes.small_namenode import (
     mkdirs,
     on_virtual_time,
 )
+from tests.support.whole_steps import load_image
 
 T = TypeVar("T")
 CURRENT = "/name/current"

@@ -16,7 +16,6 @@ import pytest
 from hdfsd.base.errors import HdfsdError, StorageError
 from hdfsd.base.ids import NamespaceInfo, StorageInfo, TxId
 from hdfsd.blocks.manager import BlockManager
-from hdfsd.compat.functions import load_image
 from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.editlog import codec, files, segment
 from hdfsd.editlog.ops import MkdirOp, PermissionStatus
@@ -35,6 +34,7 @@ from hdfsd.namenode.upgrade.shared_edits import open_shared_upgrade
 from hdfsd.shared_dir.writer import DirectoryJournal
 from tests.support.fakes.dying_disk import DyingDisk, PowerCut
 from tests.support.fakes.small_namenode import DiskWriter, settings
+from tests.support.whole_steps import load_image
 from tests.unit.shared_dir.test_writer import HereFiles
 
 POOL = "BP-1-127.0.0.1-1"

@@ -13,7 +13,6 @@ import pytest
 
 from hdfsd.base.errors import FileNotFound, IOFault, NSQuotaExceeded
 from hdfsd.base.ids import InodeId, TxId
-from hdfsd.compat.functions import finish
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.config.sizes import OFF
 from hdfsd.editlog import ops
@@ -118,6 +117,12 @@ class Twins(Walk):
         assert slow.blocks.used_capacity == ns.blocks.used_capacity
         for side in ("open_files", "directory_policies", "xattrs"):
             assert len(getattr(slow, side)) == len(getattr(ns, side)), side
+
+
+def finish(ns: Namespace, freed: Freed) -> None:
+    """Does all waiting work at once."""
+    while removal.is_waiting(ns):
+        removal.step(ns, freed)
 
 
 def used(ns: Namespace) -> Counter[tuple[object, ...]]:
