@@ -110,6 +110,8 @@ class Listener:
 class Network:
     """Hands the connections to the test."""
 
+    login = None
+
     def __init__(self) -> None:
         self.factory: Callable[[], Any] | None = None
 

@@ -39,7 +39,7 @@ from hdfsd.namenode.state.tasks import Tasks
 from hdfsd.ports.forked_writer import SnapshotWriter, WrittenFile
 from hdfsd.ports.groups import Groups
 from hdfsd.ports.http import Handler
-from hdfsd.ports.network import Listener, login_on
+from hdfsd.ports.network import Listener
 from hdfsd.ports.process import ProcessPorts
 from hdfsd.rpc.policy import CallPolicy, Stages
 from hdfsd.rpc.server import RpcServer
@@ -156,7 +156,7 @@ class BackupNode:
             settings, self._groups, ports.clock, self._user, policy
         )
         context = handler_context(settings, self.state, ports.clock, principals)
-        tokens = DelegationTokens(context, settings.delegation_tokens, login_on(ports.network))
+        tokens = DelegationTokens(context, settings.delegation_tokens, ports.network.login)
         policy.stages = Stages(
             look_up=principals.look_up,
             check_state=gate_of(Role.BACKUP),

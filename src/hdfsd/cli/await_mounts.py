@@ -8,13 +8,11 @@ import logging
 import os
 import threading
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import TypeVar
 
 from hdfsd.base.command_syntax import CONFIG, HELP, SETTING, Argument, Option, Source, Syntax
 from hdfsd.base.java_options import COMMAND_VARIABLE, DAEMONS
-from hdfsd.config.checks.unusable_values import without_unusable_values
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.nameservices import SharedDirectory
 from hdfsd.config.settings.datanode import DataNodeSettings
@@ -29,7 +27,6 @@ from hdfsd.storage.expected_mounts import bare_mount_point
 from hdfsd.storage.mount_points import remedy
 
 log = logging.getLogger(__name__)
-_Settings = TypeVar("_Settings")
 
 POLL_S = 1.0
 ANSWER_S = 10.0
@@ -73,36 +70,33 @@ def main(arguments: Sequence[str]) -> int:
 
 
 def _directories(conf: Configuration, daemon: str) -> Iterator[Directories]:
-    def read(reader: Callable[[Configuration], _Settings]) -> _Settings:
-        return reader(without_unusable_values(conf, reader)[0])
-
     if logs := os.environ.get("HADOOP_LOG_DIR"):
         yield Directories([logs], spare=1)
     if daemon == "datanode":
-        data = read(DataNodeSettings.from_configuration)
+        data = DataNodeSettings.from_configuration(conf)
         paths, tolerated = [one.path for one in data.directories], data.failed_volumes_tolerated
         yield Directories(paths, len(paths) - 1 if tolerated < 0 else tolerated)
         if socket := conf.get("dfs.domain.socket.path"):
             yield Directories([os.path.dirname(socket)], spare=1)
     elif daemon == "journalnode":
-        journals = read(JournalNodeSettings.from_configuration)
+        journals = JournalNodeSettings.from_configuration(conf)
         yield Directories([journals.edits_dir, *journals.edits_dirs.values()])
     elif daemon == "namenode":
-        names = read(lambda found: NameNodeSettings.from_configuration(found, is_local_host))
+        names = NameNodeSettings.from_configuration(conf, is_local_host)
         yield Directories(names.name_dirs, len(names.name_dirs) - 1)
         yield Directories(names.edits_dirs, len(names.edits_dirs) - max(names.edits_dirs_min, 1))
         yield Directories(names.required_edits_dirs)
         if isinstance(names.journal, SharedDirectory):
             yield Directories([names.journal.path])
     elif daemon == "secondarynamenode":
-        second = read(lambda found: SecondarySettings.from_configuration(found, is_local_host))
+        second = SecondarySettings.from_configuration(conf, is_local_host)
         yield Directories([*second.image_dirs, *second.edits_dirs])
     elif daemon == "zkfc":
-        failover = read(lambda found: FailoverSettings.from_configuration(found, is_local_host))
+        failover = FailoverSettings.from_configuration(conf, is_local_host)
         if failover.used_lock_dir is not None:
             yield Directories([failover.used_lock_dir])
     elif daemon == "kms":
-        yield Directories([os.path.dirname(read(KmsSettings.from_configuration).store_path)])
+        yield Directories([os.path.dirname(KmsSettings.from_configuration(conf).store_path)])
 
 
 async def _wait(groups: Sequence[Directories]) -> list[str]:

@@ -22,7 +22,7 @@ from hdfsd.client.striped.write_rules import check_chunks
 from hdfsd.config.settings.client import ClientSettings
 from hdfsd.ports.http import HttpClient
 from hdfsd.ports.key_provider import EncryptedKey, KeyProvider
-from hdfsd.ports.network import Network, login_on
+from hdfsd.ports.network import Network
 from hdfsd.rpc.caller import Caller
 from hdfsd.security.encryption import check_file_key, keystream
 from hdfsd.wire.messages import Message, acl, client_namenode, hdfs
@@ -110,7 +110,7 @@ def provider_for(
     def make(uri: str) -> KeyProvider:
         from hdfsd.kms.client import key_provider
 
-        login, user, own = login_on(network), caller.user, caller.real_user or caller.user
+        login, user, own = network.login, caller.user, caller.real_user or caller.user
         if login is not None and login.settings.kerberos:
             user, own = login.short_name(user), login.user
         return key_provider(settings.key_provider, http, own, uri).acting_for(user)

@@ -22,7 +22,7 @@ from hdfsd.daemons.real_ports import RealPorts, ports_with_conf_page
 from hdfsd.daemons.run_daemon import MANY_THREADS_SWITCH_S, run_daemon
 from hdfsd.daemons.service_manager import service_manager
 from hdfsd.daemons.service_user import require_service_user
-from hdfsd.daemons.settings_check import check_settings, usable
+from hdfsd.daemons.settings_check import check_settings
 from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.replicas.dataset import ScanCounts
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch
@@ -38,6 +38,7 @@ from hdfsd.io.site import addresses_of, configuration_of, is_local_host
 from hdfsd.ports.http import Handler
 from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.policy import Counted
+from hdfsd.rpc.scheduling.settings import check_server_keys
 from hdfsd.transfer.hosts import family_of
 from hdfsd.web.daemons.datanode_pages import DataNodePages
 from hdfsd.web.metrics.common_beans import CommonBeans
@@ -152,7 +153,8 @@ def main(arguments: Sequence[str]) -> int:
     if rest[1:]:
         raise ConfigError(f"datanode {rest[0]} takes nothing more, not {' '.join(rest[1:])!r}")
     check_settings(conf, Daemon.DATANODE)
-    conf = usable(conf, _read_settings, ClientSettings.from_configuration)
+    check_server_keys(conf)
+    ClientSettings.from_configuration(conf)  # Its WebHDFS is a client, and needs valid values.
     settings = _read_settings(conf)
     require_service_user(conf, (directory.path for directory in settings.directories))
     rollback = option == DATANODE_ROLLBACK.name

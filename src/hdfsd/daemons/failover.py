@@ -32,7 +32,7 @@ from hdfsd.daemons.real_ports import RealPorts, keep_addresses, ports_of, ports_
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import service_manager
 from hdfsd.daemons.service_user import require_service_user
-from hdfsd.daemons.settings_check import check_settings, usable
+from hdfsd.daemons.settings_check import check_settings
 from hdfsd.failover import server
 from hdfsd.failover.address.selector import keep_selected
 from hdfsd.failover.controller import FailoverController
@@ -53,6 +53,7 @@ from hdfsd.io.site import arrives_at, configuration_of, is_local_host
 from hdfsd.io.ssh import RealSsh
 from hdfsd.ports.http import Handler
 from hdfsd.rpc.access.impersonation import Impersonation
+from hdfsd.rpc.scheduling.settings import check_server_keys
 from hdfsd.web.daemons.controller_pages import ControllerPages
 from hdfsd.web.metrics.common_beans import CommonBeans
 from hdfsd.web.metrics.jmx_client import read_transitions
@@ -105,7 +106,7 @@ def main(arguments: Sequence[str]) -> int:
         return uvloop.run(format_lock(settings, force=force, interactive=interactive))
     check_settings(conf, Daemon.FAILOVER)
     keep_addresses(conf)
-    conf = usable(conf)
+    check_server_keys(conf)
     own = settings.namenode
     shared = shared_directory_of(conf, own.nameservice, own.node_id)
     code = uvloop.run(check(settings, shared))

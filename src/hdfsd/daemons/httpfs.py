@@ -38,7 +38,6 @@ from hdfsd.io.process.process_figures import this_process
 from hdfsd.io.security.group_mapping import cached_groups
 from hdfsd.io.security.login import service_login
 from hdfsd.io.site import impersonation_rules, look_up_hosts
-from hdfsd.ports.network import login_on
 from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.connection import Caller
 from hdfsd.security.proxy_users import HTTPFS_PREFIX
@@ -139,7 +138,7 @@ async def _serve(
     async def is_administrator(user: str) -> bool:
         return settings.admin_group in await groups.of(user)
 
-    login = login_on(ports.network) if ports.is_secure else None
+    login = ports.network.login if ports.is_secure else None
     # A guard signs the cookies itself, and then this signer is not used.
     has_guard = login is not None or works_without_kerberos(found.own)
     secret = logins.cookie_secrets or (

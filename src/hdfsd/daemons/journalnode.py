@@ -24,7 +24,7 @@ from hdfsd.daemons.real_ports import RealPorts, keep_addresses, ports_with_conf_
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import service_manager
 from hdfsd.daemons.service_user import require_service_user
-from hdfsd.daemons.settings_check import check_settings, usable
+from hdfsd.daemons.settings_check import check_settings
 from hdfsd.io.default_directories import refuse_two_defaults
 from hdfsd.io.files.direct_io import DiskOfLogs
 from hdfsd.io.process.malloc_tuning import return_large_blocks
@@ -37,6 +37,7 @@ from hdfsd.journal.state import JournalState
 from hdfsd.quorum.seat_search import SeatSearch
 from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy, Stages
+from hdfsd.rpc.scheduling.settings import check_server_keys
 from hdfsd.storage.expected_mounts import refuse_unmounted
 from hdfsd.web.daemons.journalnode_pages import JournalNodePages
 from hdfsd.web.metrics.common_beans import CommonBeans
@@ -175,7 +176,7 @@ def main(arguments: Sequence[str]) -> int:
     ignore_words("journalnode", rest)
     check_settings(conf, Daemon.JOURNALNODE)
     keep_addresses(conf)
-    conf = usable(conf)
+    check_server_keys(conf)
     settings = JournalNodeSettings.from_configuration(conf)
     require_service_user(conf, (settings.edits_dir, *settings.edits_dirs.values()))
     login = daemon_login(conf, Role.JOURNALNODE, settings.rpc.host)

@@ -33,7 +33,7 @@ from hdfsd.io.site import current_user
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.disk import Disk
 from hdfsd.ports.http import HttpClient, HttpServer
-from hdfsd.ports.network import Network, login_on
+from hdfsd.ports.network import Network
 from hdfsd.ports.randomness import Dice
 from hdfsd.ports.shared_files import SharedFiles
 from hdfsd.ports.znodes import Znodes
@@ -61,12 +61,12 @@ class RealPorts:
     @property
     def user(self) -> str:
         """Returns the user name of this process, which is that of its principal with Kerberos."""
-        login = login_on(self.network)
+        login = self.network.login
         return current_user() if login is None else login.user
 
     @property
     def is_secure(self) -> bool:
-        login = login_on(self.network)
+        login = self.network.login
         return login is not None and login.settings.kerberos
 
     def znodes(
@@ -83,7 +83,7 @@ class RealPorts:
         from hdfsd.io.zookeeper.tls import context_for
         from hdfsd.io.zookeeper.znodes import ZooKeeperZnodes
 
-        own = login_on(self.network)
+        own = self.network.login
         login = login_for(os.environ, JOURNAL_OPTIONS, own.settings if own else SecuritySettings())
         return ZooKeeperZnodes(
             quorum,

@@ -21,13 +21,14 @@ from hdfsd.daemons.real_ports import RealPorts, ports_of, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import report_status
 from hdfsd.daemons.service_user import require_service_user
-from hdfsd.daemons.settings_check import check_settings, usable
+from hdfsd.daemons.settings_check import check_settings
 from hdfsd.io.default_directories import refuse_two_defaults
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
 from hdfsd.io.process.malloc_tuning import return_large_blocks
 from hdfsd.io.process.process_figures import this_process
 from hdfsd.io.security.login import daemon_login
 from hdfsd.io.site import configuration_of, is_local_host
+from hdfsd.rpc.scheduling.settings import check_server_keys
 from hdfsd.secondary.server import SecondaryNameNode
 from hdfsd.secondary.workflow import Report
 from hdfsd.standby.checkpoints import Outcome
@@ -135,7 +136,7 @@ def main(arguments: Sequence[str]) -> int:
     refuse_two_defaults(conf)
     options = parse_options(rest)
     check_settings(conf, Daemon.SECONDARY)
-    conf = usable(conf, lambda found: SecondarySettings.from_configuration(found, is_local_host))
+    check_server_keys(conf)
     settings = SecondarySettings.from_configuration(conf, is_local_host)
     if options.erase or not options.count:
         require_service_user(conf, (*settings.image_dirs, *settings.edits_dirs))

@@ -16,9 +16,6 @@ behind."""
 SECONDARY = "Hadoop:service=SecondaryNameNode,name=SecondaryNameNodeInfo"
 CHECKPOINTS = "hdfsd:service=SecondaryNameNode,name=Checkpoints"
 STREAM = "hdfsd:service=NameNode,name=Stream"
-FAILED_SAVE = r"Call\((?:saveNamespace|rollingUpgrade)#.*?\): (.*fsimage.*)"
-"""Matches the error that a NameNode logs when a command fails to save an image. Up to 0.5.0, no
-bean shows such a failure."""
 
 
 def checkpoint_old(cluster: Cluster) -> Iterator[Finding]:
@@ -57,15 +54,11 @@ def _who_saves(service: Nameservice) -> str:
 
 def checkpoint_fails(cluster: Cluster) -> Iterator[Finding]:
     for node in cluster.namenodes():
-        saved_ms = number(node.bean("FSNamesystem"), "LastCheckpointTime")
-        failure = node.own_bean("Checkpoints").get("LastFailure")
-        failure = failure or node.logged(FAILED_SAVE, after_ms=saved_ms)
-        if failure:
+        if failure := node.own_bean("Checkpoints").get("LastFailure"):
             yield warning(
                 node.at,
                 f"it could not save its last image: {failure}",
-                "free space on its disks, or repair what the message names; restart it if hdfsd"
-                " was upgraded while it ran",
+                "free space on its disks, or repair what the message names",
             )
 
 

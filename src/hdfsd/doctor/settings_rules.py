@@ -9,7 +9,6 @@ from typing import Any
 from hdfsd.base.errors import ConfigError, HdfsdError, NotBuilt
 from hdfsd.config.checks.review import Daemon, Review, review
 from hdfsd.config.checks.single_writer import check_single_writer
-from hdfsd.config.checks.unusable_values import REPLACED, is_once_ignored
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.keys import DEFAULTS, KEYS, Effect
 from hdfsd.config.nameservices import (
@@ -48,20 +47,14 @@ def namenode_missing(cluster: Cluster) -> Iterator[Finding]:
 
 
 def invalid_value(cluster: Cluster) -> Iterator[Finding]:
-    """Reports values with which a daemon does not start, or which it replaces by their defaults."""
-    conf = cluster.conf
-    found = objections(conf)
-    replaced = [text.removeprefix(REPLACED) for text in found.warnings]
-    refusing = []
-    for error in (*_errors_of_types(conf), *found.errors):
-        if is_once_ignored(conf, error):
-            replaced.append(str(error))
-        elif not (isinstance(error, NotBuilt) and cluster.is_hadoops):
-            refusing.append(str(error))
+    """Reports values with which a daemon does not start."""
+    refusing = (
+        str(error)
+        for error in (*_errors_of_types(cluster.conf), *objections(cluster.conf))
+        if not (isinstance(error, NotBuilt) and cluster.is_hadoops)
+    )
     for text in dict.fromkeys(refusing):
         yield critical("configuration", text, "correct the value; daemons do not start with it")
-    for text in dict.fromkeys(replaced):
-        yield warning("configuration", text, "correct the value; daemons use the default instead")
 
 
 def _errors_of_types(conf: Configuration) -> Iterator[ConfigError]:

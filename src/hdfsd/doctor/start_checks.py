@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
 from functools import partial
 
 from hdfsd.base.errors import ConfigError, NotBuilt
-from hdfsd.config.checks.unusable_values import without_unusable_values
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import uses_kerberos
 from hdfsd.config.http.http_limits import HttpLimits
@@ -28,24 +26,16 @@ from hdfsd.security.kerberos.names import NameRules
 Reader = Callable[[Configuration], object]
 
 
-@dataclass(frozen=True, slots=True)
-class Objections:
-    errors: tuple[ConfigError | NotBuilt, ...]
-    """The errors with which a daemon does not start."""
-    warnings: tuple[str, ...]
-    """The warnings about values that a daemon replaces by their defaults."""
-
-
-def objections(conf: Configuration, *, is_complete: bool = False) -> Objections:
-    """Returns the objections of the daemons, each once. Unless the configuration `is_complete`, it
-    may be a client's, and only those daemons read it whose settings it evidently contains."""
+def objections(conf: Configuration, *, is_complete: bool = False) -> list[ConfigError | NotBuilt]:
+    """Returns the errors with which the daemons do not start, each once. Unless the configuration
+    `is_complete`, it may be a client's, and only those daemons read it whose settings it evidently
+    contains."""
     errors: dict[str, ConfigError | NotBuilt] = {}
-    warnings: list[str] = []
     for read in _readers(conf, is_complete):
         rest, removed = conf, set[str]()
         while True:
             try:
-                warnings += without_unusable_values(rest, read)[1]
+                read(rest)
                 break
             except (ConfigError, NotBuilt) as error:
                 # A reader stops at its first error, so it runs again without that key. An error
@@ -59,7 +49,7 @@ def objections(conf: Configuration, *, is_complete: bool = False) -> Objections:
                     break
                 removed.add(key)
                 rest = rest.without(key)
-    return Objections(tuple(errors.values()), tuple(dict.fromkeys(warnings)))
+    return list(errors.values())
 
 
 def _readers(conf: Configuration, is_complete: bool) -> Iterator[Reader]:

@@ -10,8 +10,6 @@ from hdfsd.doctor.description import OURS, Cluster, Page, number
 from hdfsd.doctor.findings import Finding, warning
 
 NAMES_MAX = 10
-UNNAMED_RELEASE = "0.5.0 or older"
-"""The release of a controller that does not report its release."""
 ROLLBACK_IMAGE_MS_MAX = 3_600_000
 ROLLBACK_FAILURE = r"(?:can't save an image for a rollback|rollback image): (.*)"
 RESTART = "restart them, one machine at a time (docs/operators/upgrades.md)"
@@ -47,8 +45,8 @@ def _releases(cluster: Cluster) -> Iterator[tuple[str, str]]:
                 if release := str(bean.get("Version")).partition(OURS)[2]:
                     yield name, release
     for node in cluster.namenodes():
-        if state := node.controller.value:
-            yield f"failover controller of {node.name}", str(state.get("release", UNNAMED_RELEASE))
+        if release := str((node.controller.value or {}).get("release", "")):
+            yield f"failover controller of {node.name}", release
 
 
 def _order(release: str) -> tuple[list[int], bool, list[int]]:

@@ -132,9 +132,7 @@ class ReadFile(AbstractBufferedFile):  # type: ignore[misc]
     def read(self, length: int | None = -1) -> bytes:
         return self._read(length)
 
-    def readinto(self, b: Any = None, *, buffer: Any = None) -> int:
-        """Fills `b`, which is fsspec's name, or `buffer`, which is that of the release 8b43bf26."""
-        b = buffer if b is None else b
+    def readinto(self, b: Any) -> int:
         start = self._position["start"]
         if not isinstance(cache := self.cache, ReadAhead):
             return int(super().readinto(b))

@@ -23,7 +23,7 @@ class Ledger:
 
     def add(self, record: FaultRecord) -> str:
         """Stores a fault and returns its name. Names sort by age."""
-        self.directory.mkdir(0o700, exist_ok=True)  # Earlier releases do not create it.
+        self.directory.mkdir(0o700, exist_ok=True)
         name = f"{time.monotonic_ns():020}-{os.getpid()}"
         self._write(f"{name}.json", json.dumps(asdict(record)))
         return name

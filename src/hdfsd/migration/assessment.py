@@ -36,7 +36,7 @@ def refused_settings(conf: Configuration) -> list[str]:
     cluster = Cluster(conf, asked=False, nameservices=members(conf))
     findings = diagnose(cluster, ignored=RULES.keys() - set(map(name_of, _OF_THE_START)))
     texts = [found.problem for found in findings if found.severity is Severity.CRITICAL]
-    texts += map(str, objections(conf, is_complete=True).errors)
+    texts += map(str, objections(conf, is_complete=True))
     with suppress(ConfigError):  # The findings have the value that can't be read.
         texts += (text for daemon in _DAEMONS for text in review(conf, daemon).refusals)
     try:
@@ -48,7 +48,7 @@ def refused_settings(conf: Configuration) -> list[str]:
 
 def different_settings(conf: Configuration, services: Sequence[Nameservice]) -> list[str]:
     """Returns the warnings that daemons would log, and the defaults that differ from Hadoop's."""
-    texts = list(objections(conf, is_complete=True).warnings)
+    texts: list[str] = []
     with suppress(ConfigError):  # `refused_settings` has the value that can't be read.
         for found in (review(conf, daemon) for daemon in _DAEMONS):
             texts += (f"hdfsd ignores {text}{_why_ignored(text)}" for text in found.ignored)

@@ -78,7 +78,7 @@ from hdfsd.ports.forked_writer import SnapshotWriter
 from hdfsd.ports.groups import Groups
 from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
 from hdfsd.ports.journal import Journal
-from hdfsd.ports.network import Listener, login_on
+from hdfsd.ports.network import Listener
 from hdfsd.ports.process import ProcessPorts
 from hdfsd.quorum.channels import LAST_RECORDS_MS, KnownMembers
 from hdfsd.rpc.client import RpcClient
@@ -294,7 +294,7 @@ class NameNodeServer:
         self._racks = context.racks
         context.racks.use(rack_source, rack_source.table)
         self._tokens = tokens = DelegationTokens(
-            context, settings.delegation_tokens, login_on(ports.network)
+            context, settings.delegation_tokens, ports.network.login
         )
         if settings.block_tokens.enabled:
             context.block_access = BlockAccess(settings, state, ports.clock, ports.dice)

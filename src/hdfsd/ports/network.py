@@ -69,8 +69,3 @@ async def look_up(network: Network, host: str) -> bool:
     network without it always confirms."""
     method = getattr(network, "look_up", None)
     return method is None or bool(await method(host))
-
-
-def login_on(network: Network) -> Login | None:
-    """Returns the login of a network. Networks written for earlier releases have none."""
-    return getattr(network, "login", None)

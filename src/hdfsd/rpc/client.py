@@ -30,7 +30,7 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address, unmapped
 from hdfsd.base.tokens import Token
-from hdfsd.ports.network import Network, login_on, look_up
+from hdfsd.ports.network import Network, look_up
 from hdfsd.ports.randomness import Dice
 from hdfsd.rpc.client_connection import ClientConnection, Refused, ReplacedAttempt, Response
 from hdfsd.rpc.client_handshake import Claim, ClientHandshake
@@ -129,7 +129,7 @@ class RpcClient:
         self.has_fallen_back = False
         """Whether the last SASL negotiation has found a server without security."""
         self.limits = limits or ClientLimits()
-        login = login_on(network)
+        login = network.login
         if real_user is None and login is not None and login.real_user and user == login.user:
             real_user = login.real_user
         self.protocol, self.user, self.real_user = protocol, user, real_user

@@ -24,7 +24,7 @@ from hdfsd.base.ids import Address
 from hdfsd.config.configuration import Configuration
 from hdfsd.ports.clock import Clock
 from hdfsd.ports.login import Login
-from hdfsd.ports.network import Listener, Network, login_on
+from hdfsd.ports.network import Listener, Network
 from hdfsd.rpc.call import DEFERRED, NO_CALL_ID, Call, Deferred, Handler, Result, fault_of
 from hdfsd.rpc.call_counts import CallCounts
 from hdfsd.rpc.connection import Caller, Request
@@ -160,7 +160,7 @@ class RpcServer:
             if settings.logs_slow_calls:
                 self.slow_calls = SlowCalls(settings.slow_call_ms)
             self.set_call_queue(queue_settings(conf, address.port, self.limits.handlers_key))
-        self.login = login = login_on(network)
+        self.login = login = network.login
         if login is not None and login.settings.kerberos:
             self.intake.kerberos = login
         self._listener = await network.listen(address, lambda: ServedConnection(self))

@@ -37,7 +37,7 @@ body in the image, in an upload."""
 CHECKED_HEADER = "X-Hdfsd-Checked-By"
 """The header with the version of hdfsd that has loaded the image as a check. A receiver of the same
 version does not repeat that check, which needs the memory of a second namespace. Two releases must
-therefore never share a version, as 83779d45 and 8b43bf26 do."""
+therefore never share a version."""
 HISTORY_HEADER = "X-Hdfsd-History"
 """The header with the name of the sender's history (P24). Without it, the receiver may have to look
 for the name in the image."""

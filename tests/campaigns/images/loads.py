@@ -9,17 +9,15 @@ from hdfsd.base.ids import TxId
 from hdfsd.blocks.manager import BlockManager
 from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.image import sections
-from hdfsd.image.columns import save as earlier_releases
 from hdfsd.image.load import load
 from hdfsd.image.repairs import Repaired
 from hdfsd.image.save import save
-from hdfsd.image.saved_snapshots import all_rows
 from hdfsd.image.sections import ImageHeader, ImageReader
 from hdfsd.image.viewer.decompression import plain
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namespace.apply import free_next
 from hdfsd.namespace.state import removal
-from hdfsd.namespace.state.inode import DIRECTORY, Permission
+from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.tree import Namespace
 from hdfsd.sim.drawn_sizes import draw_sizes
 from hdfsd.sim.ports.randomness import SimDice
@@ -81,15 +79,3 @@ def check_round_trip(sample: Sample, dice: SimDice) -> None:
     assert saved(restored, batch_sizes(dice)) == saved(
         loaded(expected, SINGLE_RECORDS), SINGLE_RECORDS
     )
-    _check_rows_for_earlier_releases(restored)
-
-
-def _check_rows_for_earlier_releases(ns: Namespace) -> None:
-    """An earlier release that was upgraded while it runs must still save every inode."""
-    rows = list(all_rows(ns))
-    assert [row for batch in earlier_releases.saved_rows(ns) for row in batch] == rows
-    assert list(earlier_releases.InodeEncoder(ns, None, b"%d".__mod__).records()) == [
-        b"%d" % row for row in rows
-    ]
-    directories = [row for row in rows if ns.kinds[row] == DIRECTORY]
-    assert list(earlier_releases.saved_directories(ns)) == directories

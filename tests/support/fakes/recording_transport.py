@@ -48,6 +48,8 @@ class RecordingTransport:
 class OneAddress:
     """A network that stores the protocol factory, so that tests can create connections."""
 
+    login = None
+
     def __init__(self) -> None:
         self.factory: Callable[[], Any] | None = None
         self.closed = False

@@ -342,7 +342,7 @@ class HandlerRig:
 
 
 def new_context(chosen: NameNodeSettings, state: NameNodeState, clock: Any) -> HandlerContext:
-    rights = Rights("hdfs", chosen.supergroup, chosen.permissions_enabled)
+    rights = Rights("hdfs", chosen.limits.supergroup, chosen.permissions_enabled)
     return HandlerContext(
         state=state,
         clock=clock,

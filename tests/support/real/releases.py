@@ -10,7 +10,7 @@ import pytest
 
 from tests.conftest import ROOT
 
-LAST_RELEASE = "3f9602a6"
+LAST_VERSION, LAST_RELEASE = "0.7.0", "3f9602a6"
 
 
 def release_environment(commit: str, source: Path) -> dict[str, str]:

@@ -356,7 +356,7 @@ def test_ranges_are_slices_across_blocks(fs: HdfsdFileSystem, top: str) -> None:
         assert (file.read(), file.read()) == (DATA[-4:], b"")
         file.seek(0)
         file.readinto(b=(first := bytearray(3)))
-        file.readinto(buffer=(second := bytearray(3)))
+        file.readinto(second := bytearray(3))
         assert first + second == DATA[:6]
 
 

@@ -1,5 +1,5 @@
-"""A cluster goes from an earlier release to today's and back, one daemon after the other, while
-clients write. Nothing is lost and no write fails."""
+"""A cluster goes from the last release to today's and back, one daemon after the other, while
+clients write. Nothing is lost and no write fails. Older releases upgrade with a stop."""
 
 from __future__ import annotations
 
@@ -57,7 +57,8 @@ def cluster(
 class Client:
     """Writes small files, one after the other, and one large file for as long as it runs."""
 
-    def __init__(self, cluster: MiniCluster) -> None:
+    def __init__(self, cluster: MiniCluster, directory: str = "") -> None:
+        self._directory = directory
         options = [
             f"dfs.blocksize={BLOCK_BYTES}",
             f"dfs.client.write.max-packets-in-flight={PACKETS}",
@@ -90,7 +91,7 @@ class Client:
         while not self._stop.wait(0.02):
             number += 1
             data = os.urandom(100_000)
-            self._write(f"/small/{number}", iter([data]), filesystems)
+            self._write(f"{self._directory}/small/{number}", iter([data]), filesystems)
 
     def _large(self, filesystems: FileSystems) -> None:
         def chunks() -> Iterator[bytes]:
@@ -98,7 +99,7 @@ class Client:
                 self._large_bytes += 50_000
                 yield os.urandom(50_000)
 
-        self._write("/large", chunks(), filesystems)
+        self._write(f"{self._directory}/large", chunks(), filesystems)
 
     @contextmanager
     def writing(self) -> Iterator[None]:
@@ -180,8 +181,6 @@ class Exchange:
         """In the order of the page on operations."""
         for name in JOURNALNODES:
             exchange(name)
-            # NameNodes of the first release use it again with the next segment.
-            ask_active(self._cluster, "rollEdits", client_namenode.RollEditsRequestProto())
         for _ in range(2):
             active = self._watch.wait_for_active()
             standby = "nn1" if active == "nn2" else "nn2"
@@ -192,16 +191,8 @@ class Exchange:
             exchange(f"dn{index + 1}")
 
 
-@pytest.mark.parametrize(
-    ("commit", "goes_back"),
-    [
-        (LAST_RELEASE, False),
-        pytest.param(LAST_RELEASE, True, marks=pytest.mark.soak),
-        pytest.param(RELEASE_BEFORE_LAST, True, marks=pytest.mark.soak),
-        # The first release can't replay the receipts in today's edits.
-        pytest.param(FIRST_RELEASE, False, marks=pytest.mark.soak),
-    ],
-)
+@pytest.mark.parametrize("commit", [LAST_RELEASE])
+@pytest.mark.parametrize("goes_back", [False, pytest.param(True, marks=pytest.mark.soak)])
 def test_an_upgrade_under_a_writer(
     cluster: MiniCluster, old_release: Mapping[str, str], goes_back: bool
 ) -> None:
@@ -221,3 +212,19 @@ def test_an_upgrade_under_a_writer(
         assert "/large" in client.digests
         client.assert_all_there()
         watch.assert_never_two_active()
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("commit", [FIRST_RELEASE, RELEASE_BEFORE_LAST])
+def test_an_older_release_upgrades_with_a_stop(cluster: MiniCluster) -> None:
+    before, after = Client(cluster), Client(cluster, "/after")
+    with before.writing():
+        before.wait_for_more()
+    cluster.down()
+    cluster.up()
+    assert f"hdfsd {__version__}," in cluster.log("nn1")
+    with after.writing():
+        after.wait_for_more()
+    for client in (before, after):
+        assert client.failures == []
+        client.assert_all_there()

@@ -14,6 +14,7 @@ import pytest
 
 from hdfsd import __version__
 from tests.support.real.commands import DOCTOR
+from tests.support.real.releases import LAST_RELEASE, LAST_VERSION
 from tests.support.waiting import wait_for
 from tests.system.booted_hosts import BootedHosts
 from tests.system.packaged_hosts import AS_HDFS, booted, machines_of, package_of, procedure
@@ -26,7 +27,6 @@ pytestmark = [
     pytest.mark.timeout(3000),
 ]
 
-OLD_VERSION, OLD_COMMIT = "0.5.0", "bbabd438"
 NAMES = ("node1", "node2", "node3")
 STAND_INS = {"node4": "node1", "node5": "node2"}
 FILES = 20_000
@@ -229,7 +229,7 @@ def test_the_package_works_through_its_whole_life(
     tmp_path: Path, need_program: Callable[[str, str], str]
 ) -> None:
     need_program("/usr/sbin/keepalived", "keepalived")
-    old, new = package_of(tmp_path, OLD_VERSION, OLD_COMMIT), package_of(tmp_path)
+    old, new = package_of(tmp_path, LAST_VERSION, LAST_RELEASE), package_of(tmp_path)
     with booted(tmp_path, need_program, *NAMES) as hosts:
         hand_out(hosts, old)
         install(hosts)

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Address
-from hdfsd.doctor.description import Cluster, OtherDaemon, answered
+from hdfsd.doctor.description import Cluster, OtherDaemon
 from tests.support.fakes.described_cluster import (
     NOW,
     SINGLE,
@@ -17,7 +17,6 @@ from tests.support.fakes.described_cluster import (
     check,
     healthy,
     namenode_says,
-    namenode_with,
     page,
     rules_of,
     service_with,
@@ -124,11 +123,3 @@ def test_secondary_and_backup_that_do_their_work() -> None:
     assert rules_of(namenode_says(ALONE, "Subordinates", Nodes=[late])) == {"backup-behind"}
     fine = [{**BACKUP, **FOLLOWING}, {"Role": "Checkpoint Node"}]
     assert rules_of(namenode_says(ALONE, "Subordinates", Nodes=fine)) == set()
-
-
-def test_a_failed_save_in_the_log_counts_until_the_next_image() -> None:
-    message = "Call(saveNamespace#0 of root): cannot write /n/fsimage.ckpt_7: AttributeError"
-    failed = namenode_with(HEALTHY, errors=answered([(NOW - 1, message)]))
-    for saved_ms, rules in ((NOW - 2, {"checkpoint-fails"}), (NOW, set())):
-        cluster = namenode_says(failed, "=FSNamesystem", LastCheckpointTime=saved_ms)
-        assert rules_of(cluster) == rules

@@ -55,11 +55,6 @@ def test_a_development_version_lies_between_two_releases() -> None:
             assert is_named == (version in versions[:index]), (version, installed)
 
 
-def test_a_controller_that_names_no_release_is_older() -> None:
-    (finding,) = diagnose(running("3.4.1, hdfsd 0.6.0", "0.6.0"))
-    assert "failover controller of nn1" in finding.problem
-
-
 def test_a_failed_rollback_image_is_reported_at_once_and_until_there_is_one() -> None:
     errors = answered([(NOW - 500, "can't save an image for a rollback: No space")])
     (finding,) = diagnose(namenode_with(upgrading(1000, 1), 1, errors=errors))

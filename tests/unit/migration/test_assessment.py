@@ -20,11 +20,10 @@ def test_all_refusals_are_listed_at_once() -> None:
 
 
 def test_warnings_are_differences() -> None:
-    keys = {"dfs.namenode.snapshot.deletion.ordered": "true", "dfs.namenode.max.objects": "many"}
+    keys = {"dfs.namenode.snapshot.deletion.ordered": "true"}
     conf = settings(**keys)
     assert assessment.refused_settings(conf) == []
-    default, ignored, tailing = assessment.different_settings(conf, own_nameservices(conf))
-    assert "the default applies: dfs.namenode.max.objects" in default
+    ignored, tailing = assessment.different_settings(conf, own_nameservices(conf))
     assert "A snapshot is deleted at once" in ignored
     assert tailing.startswith("dfs.ha.tail-edits.in-progress")
 

@@ -12,7 +12,7 @@ from hdfsd.editlog import ops
 from hdfsd.image.save import save
 from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namespace import query
+from hdfsd.namespace.query import status as query
 from hdfsd.namespace.state.inode import ROOT
 from hdfsd.namespace.unfinished_blocks import ops_to_finish
 from hdfsd.sim.ports.randomness import SimDice

@@ -86,6 +86,8 @@ class Peer:
 class PlayedNetwork:
     """Creates peers; `refuse` and `hang` make the next connections fail or time out."""
 
+    login = None
+
     def __init__(self) -> None:
         self.peers: list[Peer] = []
         self.refuse = False

@@ -240,7 +240,7 @@ def _restore(arguments: Sequence[str], backup: Backup, options: Options, sizes: 
             if facts["undoesAppends"]:
                 print(
                     "  Later appends are undone, and the NameNode's log names each such file. Check"
-                    " those files if a NameNode of Hadoop or of hdfsd 0.4 has been active since."
+                    " those files if a NameNode of Hadoop has been active since."
                 )
             else:
                 print("  Lost: the last block of each file that was appended to after that txid.")

@@ -22,7 +22,6 @@ from hdfsd.cli.common.local_files import check_digest, images_in, mapped
 from hdfsd.cli.common.valued_options import size_of_option
 from hdfsd.cli.inspect.command_lines import MIGRATE
 from hdfsd.cli.site_scripts import added_protections, script_variables
-from hdfsd.config.checks.unusable_values import without_unusable_values
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import directories
 from hdfsd.config.settings.namenode import NameNodeSettings
@@ -208,10 +207,7 @@ def _settings(conf: Configuration, report: Report, image: Survey) -> NameNodeSet
     NameNodes may name the same directories, so one with an address on this machine is preferred."""
     ranked = []
     for node in (node for service in report.services for node in service.namenodes):
-        read = partial(
-            NameNodeSettings.of_namenode, nameservice=node.nameservice, node_id=node.node_id
-        )
-        settings = read(without_unusable_values(conf, read)[0])
+        settings = NameNodeSettings.of_namenode(conf, node.nameservice, node.node_id)
         holds = bool(directories_of(settings, image.namespace_id))
         ranked.append(((holds, holds and is_local_host(node.rpc.host)), settings))
     return max(ranked, key=lambda pair: pair[0])[1]

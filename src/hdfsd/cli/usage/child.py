@@ -15,7 +15,6 @@ from pathlib import Path
 
 from hdfsd.cli.usage.images import SMALL_BYTES, Image
 from hdfsd.image.usage.report import report, tree_of
-from hdfsd.io.child_module import raise_oom_score
 
 TREE_DIRECTORIES = 2000
 
@@ -23,7 +22,6 @@ TREE_DIRECTORIES = 2000
 def main(path: str, limit: str, access_times: str) -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # A terminal sends it to the NameNode's group.
     os.nice(19)
-    raise_oom_score(os.getpid())  # NameNodes up to 0.5.0 leave this to their child.
     try:
         image = Image.in_file(path)
         image = replace(image, source=Path(path).name, has_access_times=access_times == "on")

@@ -120,8 +120,8 @@ PROTECTIONS: Mapping[str, str] = MappingProxyType(
         "net.topology.table.file.name": "all replicas of a block could be in one rack",
     }
 )
-"""The protections that hdfsd has, each with what happens without it. Earlier releases lacked them,
-so `hdfsd.unprotected.accepted` still turns them off."""
+"""The protections that hdfsd has, each with what happens without it. A site turns one off by
+listing it in `hdfsd.unprotected.accepted`."""
 _ONLY_WITH_KERBEROS = frozenset(
     {"dfs.data.transfer.protection", "hadoop.rpc.protection", TYPE_KEY, *ANONYMOUS_KEYS}
 )
@@ -135,8 +135,8 @@ _ONLY_IN_SECURE_CLUSTERS = frozenset(
         "hadoop.security.saslproperties.resolver.class",
     }
 )
-"""The guards that only cause a warning without Kerberos and encrypted transfers. Earlier releases
-started with them, and in such a cluster any client can claim to be any user."""
+"""The guards that only cause a warning without Kerberos and encrypted transfers. In such a
+cluster, any client can claim to be any user."""
 _SAME_AS_DEFAULT: Mapping[str, frozenset[str]] = MappingProxyType(
     {
         "dfs.datanode.fsdataset.factory": frozenset(

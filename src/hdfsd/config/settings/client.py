@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from types import MappingProxyType
 
-from hdfsd.config.configuration import BadValue, Configuration
+from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import (
     DAY_MS,
     checksum_type,
@@ -79,7 +79,7 @@ class DataTransferSettings:
             requires_second_replica=requires_second_replica(conf),
             replace_datanode=_replacement_policy(conf),
             security=DataPortSecurity.of_client(conf),
-            domain_socket=_domain_socket(conf),
+            domain_socket=DomainSocketSettings.from_configuration(conf),
             **keyed_values(cls, conf),
         )
 
@@ -90,15 +90,6 @@ def _combine_mode(conf: Configuration) -> str:
     if mode not in ("MD5MD5CRC", "COMPOSITE_CRC"):
         raise conf.bad_value(key, "MD5MD5CRC or COMPOSITE_CRC")
     return mode
-
-
-def _domain_socket(conf: Configuration) -> DomainSocketSettings:
-    """Reads the keys of short-circuit reads. With an unusable value, the client reads over TCP as
-    earlier releases did, and the DataNode warns of the value."""
-    try:
-        return DomainSocketSettings.from_configuration(conf)
-    except BadValue:
-        return DomainSocketSettings()
 
 
 def _replacement_policy(conf: Configuration) -> str:

@@ -95,6 +95,6 @@ def sizes_for(*, plain_rules: bool) -> Sizes:
 
 def default_ec_policy(conf: Configuration) -> str:
     """Reads the name of the default erasure coding policy in any letter case. An unknown name does
-    not stop the NameNode, as in earlier releases; it fails the calls that need the default."""
+    not stop the NameNode; it fails the calls that need the default."""
     name = (conf.get(EC_POLICY_KEY) or "").strip().upper()
     return f"{name[:-1]}k" if name.endswith("K") else name

@@ -21,7 +21,7 @@ from hdfsd.daemons.real_ports import RealPorts, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import report_status, service_manager
 from hdfsd.daemons.service_user import require_service_user
-from hdfsd.daemons.settings_check import check_settings, usable
+from hdfsd.daemons.settings_check import check_settings
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
 from hdfsd.io.process.loop_watch import LoopWatch
 from hdfsd.io.process.malloc_tuning import return_large_blocks
@@ -32,10 +32,10 @@ from hdfsd.io.site import is_local_host
 from hdfsd.namenode.edits.backup_nodes import REFUSED_WITH_HA
 from hdfsd.ports.groups import Groups
 from hdfsd.ports.http import Handler
-from hdfsd.ports.network import login_on
 from hdfsd.ports.stalls import Stall, Stalls
 from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy
+from hdfsd.rpc.scheduling.settings import check_server_keys
 from hdfsd.web.daemons.backup_pages import BackupPages
 from hdfsd.web.daemons.checkpoint_node_pages import CheckpointNodePages
 from hdfsd.web.metrics.common_beans import CommonBeans
@@ -59,7 +59,7 @@ def run_copy(role: Role, conf: Configuration, user: str, impersonation: Imperson
     if has_standbys(conf, nameservice):
         raise ConfigError(REFUSED_WITH_HA.format(role.value))
     host = socket.gethostname()
-    conf = usable(conf, lambda found: BackupSettings.from_configuration(found, nameservice, host))
+    check_server_keys(conf)
     settings = BackupSettings.from_configuration(conf, nameservice, host)
     require_service_user(conf, (*settings.own.name_dirs, *settings.own.edits_dirs))
     check_settings(conf, Daemon.NAMENODE)
@@ -83,7 +83,7 @@ async def _serve_backup(
     return_large_blocks(COLUMN_BYTES)
     own = settings.own
     webhdfs = WebHdfs(
-        policy, own.webhdfs, clock=ports.clock, dice=ports.dice, login=login_on(ports.network)
+        policy, own.webhdfs, clock=ports.clock, dice=ports.dice, login=ports.network.login
     )
 
     stalls = Stalls()

@@ -43,7 +43,7 @@ from hdfsd.daemons.real_ports import RealPorts, keep_addresses, ports_of, ports_
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import report_status, service_manager
 from hdfsd.daemons.service_user import require_service_user
-from hdfsd.daemons.settings_check import check_settings, usable
+from hdfsd.daemons.settings_check import check_settings
 from hdfsd.failover.calls import RpcClients
 from hdfsd.io.default_directories import refuse_two_defaults
 from hdfsd.io.files.disk import RealDisk
@@ -53,6 +53,7 @@ from hdfsd.io.process.heartbeat import HeartbeatSender
 from hdfsd.io.process.loop_watch import LoopWatch
 from hdfsd.io.process.malloc_tuning import return_large_blocks
 from hdfsd.io.process.process_figures import this_process
+from hdfsd.io.process.recent_errors import keep_recent_errors
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.security.group_mapping import uncached_groups
 from hdfsd.io.security.groups import UnixGroups
@@ -74,10 +75,10 @@ from hdfsd.namenode.state.startup_progress import StartupProgress
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.ports.audit_output import AuditOutput
 from hdfsd.ports.http import Handler
-from hdfsd.ports.network import login_on
 from hdfsd.ports.stalls import Stall, Stalls
 from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.policy import CallPolicy
+from hdfsd.rpc.scheduling.settings import check_server_keys
 from hdfsd.security.proxy_users import ProxyUser
 from hdfsd.web.metrics.common_beans import CommonBeans
 from hdfsd.web.namenode.backup_node_metrics import SubordinatePages
@@ -121,7 +122,7 @@ def name_node(
         settings.webhdfs,
         clock=ports.clock,
         dice=ports.dice,
-        login=login_on(ports.network),
+        login=ports.network.login,
         ha=settings.ha,
     )
     webhdfs.name_for_datanodes = (
@@ -338,12 +339,10 @@ def main(arguments: Sequence[str]) -> int:
         # This check comes first, because the settings may lack an address for the same reason.
         check_single_writer(conf, nameservice, node_id, is_local_host)
 
-    def read_settings(found: Configuration) -> NameNodeSettings:
-        audited = with_audit_properties(found, os.environ)
-        return NameNodeSettings.of_namenode(audited, nameservice, node_id)
-
-    conf = usable(conf, read_settings)
-    settings = read_settings(conf)
+    keep_recent_errors()
+    check_server_keys(conf)
+    audited = with_audit_properties(conf, os.environ)
+    settings = NameNodeSettings.of_namenode(audited, nameservice, node_id)
     if option != READS_ONLY:
         require_service_user(conf, (*settings.name_dirs, *settings.edits_dirs))
         settings = with_chosen_rules(settings, RealDisk())

@@ -85,9 +85,8 @@ class _Substitute:
 def simulated_system() -> Iterator[None]:
     """Substitutes NAMES and `open` in the modules of PACKAGES, and restores them afterwards."""
     with contextlib.ExitStack() as restoring:
-        # A module that has moved is also listed under its former name.
         modules = [m for name, m in sys.modules.items() if name.startswith(PACKAGES)]
-        for module in dict.fromkeys(modules):
+        for module in modules:
             names = vars(module)
             for name in filter(names.__contains__, NAMES):
                 restoring.callback(names.__setitem__, name, names[name])

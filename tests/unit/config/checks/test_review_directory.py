@@ -22,7 +22,7 @@ MULTI = PASSWORDS | {f"{PREFIX}type": "multi-scheme", f"{SCHEMES}.basic.handler"
 def problems(keys: dict[str, str]) -> str:
     conf = Configuration.parse([], {"fs.defaultFS": "hdfs://nn:8020", **keys})
     found = review(conf, Daemon.NAMENODE)
-    return "\n".join([*found.refusals, *found.warnings, *map(str, objections(conf).errors)])
+    return "\n".join([*found.refusals, *found.warnings, *map(str, objections(conf))])
 
 
 def test_good_settings_cause_no_message() -> None:

@@ -33,7 +33,7 @@ def test_a_wildcard_address_is_reached_by_the_name_of_the_machine() -> None:
         None,
     )
     assert found.namenode.rpc == Address("nn", 8020)
-    assert found.own.safemode.threshold > 1
+    assert found.own.blocks.safemode.threshold > 1
 
 
 def test_the_old_key_and_the_address_for_daemons() -> None:

@@ -10,8 +10,8 @@ import pytest
 
 from hdfsd.base.errors import AccessControl, ConfigError, IOFault, SnapshotFault
 from hdfsd.base.ids import Block
-from hdfsd.namespace import query
 from hdfsd.namespace.query import snapshot_diff
+from hdfsd.namespace.query import status as query
 from hdfsd.wire.messages import acl
 from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 from tests.support.fakes.small_namenode import HandlerRig, block_of, call, extended, settings

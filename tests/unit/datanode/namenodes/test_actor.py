@@ -795,6 +795,8 @@ def test_unreachable_namenodes_are_retried_without_limit() -> None:
     class Unreachable:
         """A network on which every connection is refused."""
 
+        login = None
+
         def __init__(self) -> None:
             self.attempts = 0
             self.enough = asyncio.Event()

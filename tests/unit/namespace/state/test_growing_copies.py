@@ -10,7 +10,7 @@ import pytest
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.editlog import ops
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namespace import query
+from hdfsd.namespace.query import status as query
 from hdfsd.namespace.state.snapshot_sharing import ops_before_snapshot
 from hdfsd.namespace.unfinished_blocks import ops_to_finish
 from tests.support.fakes.small_namenode import HandlerRig

@@ -9,8 +9,8 @@ import pytest
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
 from hdfsd.config.settings.namespace import Limits
 from hdfsd.editlog import ops
-from hdfsd.namespace import query
 from hdfsd.namespace.apply import apply
+from hdfsd.namespace.query import status as query
 from hdfsd.namespace.state.inode import Permission
 from hdfsd.namespace.state.snapshot_sharing import is_choice_unknown, ops_before_snapshot
 from hdfsd.namespace.state.tree import Namespace
