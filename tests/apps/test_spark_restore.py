@@ -1,5 +1,5 @@
 """Spark overwrites a table, and a user deletes a tree past the trash. After a failover, `hdfsd
-snapshots restore` brings both back from a scheduled snapshot."""
+snapshots restore` brings each back from a scheduled snapshot, with one command."""
 
 from __future__ import annotations
 
@@ -18,10 +18,11 @@ from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, Hadoop, all_of
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mini_cluster import StartCluster
+from tests.support.restores.rules import places_in
 
 pytestmark = [pytest.mark.apps, pytest.mark.timeout(3600)]
 
-TABLE, DOCUMENTS = "/data/sales", "/data/documents"
+TABLE, DOCUMENTS, MISTAKE = "/data/sales", "/data/documents", "/data/mistake"
 Variables = dict[str, str]
 
 
@@ -72,12 +73,20 @@ def undo_two_mistakes(
         must(alice, f"dfs -rm -r -skipTrash {DOCUMENTS}")
         fail_over()
 
-        # A restore deletes nothing, and Spark would read the wrong files beside the restored ones.
-        must(alice, f"dfs -rm -r -skipTrash {TABLE}")
-        for path in (TABLE, DOCUMENTS):
-            assert "from the snapshot scheduled-" in must(alice, f"snapshots restore {path}")
-        assert state("after") == before
+        # Without --exact, Spark would read the new files beside the restored ones.
+        refused = run_hdfsd("snapshots", "restore", TABLE, env=alice)
+        assert refused.returncode == 1
+        assert b"--exact" in refused.stdout + refused.stderr
+        assert sql(count) == [[10]]
+
+        (aside,) = places_in(must(alice, f"snapshots restore {TABLE} --exact"))
         assert sql(count) == [[20_000]]
+        must(alice, f"dfs -mv {aside}{TABLE} {MISTAKE}")
+        assert sql(count.replace(TABLE, MISTAKE)) == [[10]]
+        must(alice, f"dfs -rm -r -skipTrash {aside} {MISTAKE}")
+
+        assert "from the snapshot scheduled-" in must(alice, f"snapshots restore {DOCUMENTS}")
+        assert state("after") == before
         spark.finish()
     must(superuser, "snapshots run")
 
