@@ -35,18 +35,18 @@ def require_no_writer(entry: Place, status: FileStatus) -> None:
     for one in below if status.is_directory else located(entry):
         if one.is_open and not one.name.startswith(TEMPORARY_PREFIX):
             writer = "it" if one.path == entry.path else one.path
-            raise Differs(f"{writer} has a writer; repeat the restore when that has ended")
+            raise Differs(f"{writer} has a writer; use --overwrite or --exact when that has ended")
 
 
 class Aside:
     """The directories of one run. Any thread may use them. Methods raise HdfsdError."""
 
     def __init__(self, preferred: Place, label: str, tally: Tally) -> None:
-        """`preferred` is the directory in which to make one, if possible. `label` is unique."""
+        """The private directory is made in `preferred` if possible. `label` ends its name."""
         self._preferred, self._name, self._tally = preferred, ASIDE_PREFIX + label, tally
         self._made: set[Place] = set()
         self._last: tuple[Place, Place] | None = None
-        """The parent of the entry that was kept last, and the directory that has taken it."""
+        """The former parent of the last entry, and the private directory that holds it now."""
         self._lock = threading.Lock()
 
     def move(self, entry: Place, status: FileStatus) -> None:
@@ -57,7 +57,7 @@ class Aside:
             self._keep(entry, lambda kept: entry.hdfs.move(entry.path, kept.path))
 
     def keep_xattrs(self, entry: Place, xattrs: Iterable[xattr.XAttrProto]) -> None:
-        """Saves extended attributes of an entry that stays, on a directory of the same name."""
+        """Saves an entry's extended attributes on an empty directory at its path aside."""
 
         def save(kept: Place) -> None:
             make_directory(kept, 0o700)
@@ -86,8 +86,8 @@ class Aside:
             raise refusal
 
     def _candidates(self, entry: Place) -> Iterator[Place]:
-        """Yields the possible directories. Those close to the entry come last, because readers of
-        a table may stumble at a directory that they can't list."""
+        """Yields the directories that could take an entry. Those close to the entry come last,
+        because a job may fail if its table contains a directory that it can't list."""
         if self._last and self._last[0] == entry.parent:
             yield self._last[1]
         home = entry.at(entry.hdfs.home)

@@ -47,7 +47,7 @@ class Changes:
             kind = _kind(places[0], old, places[1], new)
             if new and not new.is_directory:
                 self.files, self.length = self.files + 1, self.length + new.length
-            if kind:
+            if kind and (path or label or old):  # The top of a first version is no addition.
                 self.counts[kind] += 1
                 if not is_named_above and len(self.named[kind]) < NAMED_MAX:
                     self.named[kind].append(posixpath.join(label, path).rstrip("/") or ".")

@@ -12,7 +12,7 @@ from functools import lru_cache
 from itertools import combinations
 from typing import NamedTuple
 
-from hdfsd.client.access import Access
+from hdfsd.client.access import Access, first_mode
 from hdfsd.client.acl_texts import AclEntry
 
 ENTER, READ, LIST = 0o1, 0o4, 0o5
@@ -118,3 +118,8 @@ def for_another_owner(access: Access) -> Access:
     any other user, so nobody may read or enter who has more rights than that owner had."""
     lacking = ~access.mode >> 6 & LIST
     return replace(access, mode=access.mode & ~(lacking * 0o11))
+
+
+def interim_mode(access: Access, *, has_acl: bool, is_directory: bool = False) -> int:
+    """Returns the widest safe mode for an entry that still lacks its owner, group and ACL."""
+    return first_mode(for_another_owner(access).mode, has_acl=has_acl, is_directory=is_directory)

@@ -15,11 +15,12 @@ import posixpath
 from collections import defaultdict
 from dataclasses import replace
 
-from hdfsd.base.errors import HdfsdError, RemoteFault
+from hdfsd.base.errors import HdfsdError, RemoteFault, UsageError
 from hdfsd.client.access import Access
 from hdfsd.copying.places import Place, status_at
 from hdfsd.copying.rules import Rules
 from hdfsd.copying.tally import Tally
+from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.snapshots.aside import Aside
 from hdfsd.snapshots.choice import Snapshot
 from hdfsd.snapshots.exposure import Way
@@ -49,6 +50,8 @@ class Restore:
         top, target = root, history.directory
         if to is not None and to != history.place:
             top, target = root / history.fixed_part, to
+            if not history.is_glob:
+                _refuse_mistaken_target(history.place, matches[history.relative], to, is_exact)
         job = JOB
         if not all(one.is_directory for one in matches.values()):
             # Restores of different files in one directory must not delete each other's copies.
@@ -71,7 +74,7 @@ class Restore:
         rules = replace(rules, workers=self._check_room(survey.needs, rules.workers))
         way, parent = self._way_to_top(), plan.target.parent
         if status_at(parent) is None:
-            # A private directory lets the copy have all its former rights.
+            # If the new parent is private, the copy can keep its rights without being exposed.
             if not dry_run:
                 parent.handle.make_directory(0o700 if way.gaps else 0o777)
             way = replace(way, gaps=())
@@ -88,7 +91,8 @@ class Restore:
         for directory in lineage(plan.target)[:-1]:
             if access := _access_at(directory):
                 way = way.behind(access)
-        # Snapshots do not hold the directories above their own, so the present ones stand in.
+        # A snapshot does not record the directories above its top, so their present rights count.
+        # The two components that are skipped are the snapshottable directory and `.snapshot`.
         above = lineage(history.directory)[:-1]
         earlier = above + lineage(plan.top)[len(above) + 2 : -1]
         for directory, named in zip(earlier, lineage(history.place), strict=False):
@@ -118,6 +122,18 @@ class Restore:
                 )
             workers = need.writers(usage, workers)
         return workers
+
+
+def _refuse_mistaken_target(place: Place, status: FileStatus, to: Place, is_exact: bool) -> None:
+    """Raises UsageError if a user seems to expect that the path is restored into `to`, as with cp.
+    The restore would instead move that directory, or all its entries, aside."""
+    if (present := mounted_status(to)) is None or not present.is_directory:
+        return
+    if not status.is_directory or (is_exact and to in lineage(place)):
+        raise UsageError(
+            f"--to is the new name of {place.path}, but {to.path} is an existing directory. To"
+            f" restore into it, write --to {(to / place.name).path}"
+        )
 
 
 def _access_at(directory: Place) -> Access | None:

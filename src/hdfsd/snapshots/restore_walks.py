@@ -16,6 +16,7 @@ from itertools import islice
 from hdfsd.base.errors import (
     AccessControl,
     DSQuotaExceeded,
+    FileNotFound,
     HdfsdError,
     LinkError,
     NSQuotaExceeded,
@@ -175,7 +176,7 @@ class _Walk(TreeCopy):
 
 @dataclass(slots=True)
 class _Replaced:
-    """A tree whose top is not the directory that the snapshot has under this name."""
+    """A tree that was made anew: the inode id of its top differs from the one in the snapshot."""
 
     top: Place
     gains: Place | None = None
@@ -185,8 +186,8 @@ class _Replaced:
 
 
 class Survey(_Walk):
-    """The first walk. It ignores failures, which the second walk meets again. The note of a
-    directory is the replaced tree that it belongs to, if any."""
+    """The first walk. It ignores failures, which the second walk meets again. It stores in
+    a directory's `Entry.note` the replaced tree that the directory belongs to, if any."""
 
     def __init__(self, plan: Plan, rules: Rules) -> None:
         super().__init__(plan, rules, Tally(), Need())
@@ -228,10 +229,12 @@ class Survey(_Walk):
             is_last = any(directory.source / name not in ancestors for name in names)
             if is_last and self.job != JOB:
                 self._tidy_beside_files(directory.target)
-        is_other = present.file_id != directory.status.file_id
-        if is_other and not (self._plan.is_exact or is_unfinished(present, directory.status)):
+        is_other = present.file_id != directory.status.file_id and not self._plan.is_exact
+        newer = next(self._newer(directory), None) if is_other or directory.note else None
+        # The directory of an interrupted run counts as replaced only if others have added to it.
+        if is_other and (newer or not is_unfinished(present, directory.status)):
             directory.note = directory.note or _Replaced(directory.target)
-        if directory.note and (newer := next(self._newer(directory), None)):
+        if newer:
             self._refuse_mixture(directory.note, keeps=newer[0])
         return self._finder(directory)
 
@@ -254,11 +257,18 @@ class Survey(_Walk):
             return
         replaced.gains, replaced.keeps = replaced.gains or gains, replaced.keeps or keeps
         if replaced.gains and replaced.keeps:
-            text = (
-                f"{replaced.top.path} is not the directory that the snapshot has, and the restore"
-                f" would mix the old {replaced.gains.path} with the newer {replaced.keeps.path}."
-                " --exact moves the newer entries aside, and --to restores elsewhere"
-            )
+            top, old, new = replaced.top.path, replaced.gains.path, replaced.keeps.path
+            if self._plan.target == self._plan.history.directory:
+                text = (
+                    f"{top} was replaced after the snapshot, so the restore would mix the old {old}"
+                    f" with the newer {new}. --exact moves the newer entries aside, and --to"
+                    " restores elsewhere"
+                )
+            else:
+                text = (
+                    f"{top} exists, so the restore would mix {old} with {new}. Give --to a path"
+                    " that does not exist yet, or move the other entries aside with --exact"
+                )
             self._stop(Stopped(text))
 
     def _count(self, entry: Entry) -> None:
@@ -311,24 +321,32 @@ class Restoration(_Walk):
         copier.update(file.source, file.status, file.target, file.present)
 
     def _admit(self, entry: Entry) -> None:
-        """Raises Differs if the entry is missing and may not be added. Otherwise a new child will
-        change its directory's time, which is set back afterwards if it is still the snapshot's."""
-        if entry.present is None and (parent := entry.parent):
-            if refusal := self._around(entry).refusal:
-                raise Differs(refusal)
-            if parent.present and parent.source not in self._plan.ancestors:
-                parent.gets_attributes |= parent.present.modified_ms == parent.status.modified_ms
+        """Raises HdfsdError if the entry is missing and may not be added."""
+        if entry.present is not None:
+            return
+        if refusal := self._around(entry).refusal:
+            raise Differs(refusal)
+        parent = entry.parent
+        if self.rules.dry_run and not (parent and parent.gets_attributes):
+            with suppress(FileNotFound):
+                entry.target.hdfs.check_access(entry.target.parent.path, "WRITE")
+        if parent and parent.present and parent.source not in self._plan.ancestors:
+            # The new child changes its directory's time, so the snapshot's time is set again.
+            parent.gets_attributes |= parent.present.modified_ms == parent.status.modified_ms
 
     def _prepare(self, directory: Entry) -> Lookup:
         source, status, target = directory.source, directory.status, directory.target
+        is_chosen = source not in self._plan.ancestors
         self._admit(directory)
+        if is_chosen and (directory.present is None or self.rules.overwrite):
+            source.hdfs.check_access(source.path, "READ")  # An unreadable tree changes nothing.
         if directory.present is None or not directory.present.is_directory:
             self._make(directory)
             if self.rules.dry_run:
                 directory.note = _Inside(self._around(directory).way)
                 return lambda name: None
         present = directory.present or target.hdfs.status(target.path)
-        is_ours, is_chosen = is_unfinished(present, status), source not in self._plan.ancestors
+        is_ours = is_unfinished(present, status)
         directory.gets_attributes = is_ours or (is_chosen and self.rules.overwrite)
         if status.is_encrypted and not self.rules.dry_run:
             self._restore_zone(directory, present)
@@ -346,8 +364,6 @@ class Restoration(_Walk):
 
     def _make(self, directory: Entry) -> None:
         source, status, target = directory.source, directory.status, directory.target
-        if source not in self._plan.ancestors:
-            source.hdfs.check_access(source.path, "READ")
         if (present := directory.present) is not None:
             if not self.rules.overwrite:
                 raise Differs(f"it is {kind_of(present)}, but was a directory; {REPLACES}")
@@ -369,7 +385,8 @@ class Restoration(_Walk):
                 settle(difference, directory.target, self.rules, self.tally, self._aside)
 
     def _secure(self, directory: Entry, difference: Difference, *, is_ours: bool) -> None:
-        """Makes a directory ready for its children, and notes how well it protects them."""
+        """Restricts a directory that would expose its children, if the restore may change it.
+        Notes the protection that the children will have, and whether any may be added."""
         way, earlier = self._around(directory).way, difference.earlier
         path = self._live_path(directory.source)
 
@@ -386,7 +403,7 @@ class Restoration(_Walk):
             if not self.rules.dry_run:
                 difference.set_policies()
                 if is_ours or (difference.names & RIGHTS and (is_locked or is_more_open())):
-                    difference.close()
+                    difference.restrict()
             is_closed = self.rules.dry_run or not is_more_open()
             final = difference.allowed if is_closed else difference.access
         is_chosen, refusal = directory.source not in self._plan.ancestors, ""
@@ -439,7 +456,7 @@ class Restoration(_Walk):
         difference.compare_all(is_new=directory.present is None)
         if source in self._plan.ancestors:
             difference.names.discard(UNREAD)  # The user may only pass through this directory.
-        difference.remove(self._aside.keep_xattrs)
+        difference.resolve(self._aside.keep_xattrs)
         if difference.names:
             self.tally.add(NOT_KEPT, target, difference.describe_rest())
         return None

@@ -10,14 +10,13 @@ from functools import cached_property
 
 from hdfsd.base.errors import AccessControl, AclFault, HadoopIllegalArgument, HdfsdError, IOFault
 from hdfsd.base.java.formats import LONG_MAX
-from hdfsd.base.paths import SNAPSHOT_DIRECTORY
-from hdfsd.client.access import STICKY, Access, first_mode, with_mode_entries
+from hdfsd.client.access import STICKY, Access, with_mode_entries
 from hdfsd.client.acl_texts import ACCESS, DEFAULT, AclEntry
 from hdfsd.copying.attributes import xattrs_of
 from hdfsd.copying.places import Place
 from hdfsd.copying.rules import Kept, attributes_to_set
 from hdfsd.fs.filesystem_types import FileStatus, QuotaUsage
-from hdfsd.snapshots.exposure import Way, for_another_owner
+from hdfsd.snapshots.exposure import LIST, Way, for_another_owner, interim_mode
 from hdfsd.snapshots.room import NAMES, SPACE, limits
 from hdfsd.wire.integers import uint64
 from hdfsd.wire.messages import acl, client_namenode, encryption, erasure_coding, xattr
@@ -95,8 +94,6 @@ def quota_usage(directory: Place) -> QuotaUsage:
 
 
 def _quotas(directory: Place) -> dict[str, int]:
-    if directory.parent.name == SNAPSHOT_DIRECTORY:  # Hadoop keeps no quotas for a snapshot's top.
-        directory = directory.parent.parent
     return {kind: quota for kind, quota, _ in limits(quota_usage(directory)) if quota < LONG_MAX}
 
 
@@ -135,7 +132,7 @@ class Difference:
 
     @cached_property
     def allowed(self) -> Access:
-        """The access that `remove` aims at."""
+        """The access that `resolve` sets: the snapshot's, or less if that would expose it."""
         if not self.names & RIGHTS and not is_unfinished(self._present, self._status):
             return self.earlier
         return self._way.allowed(self.earlier, is_directory=self._status.is_directory)
@@ -168,23 +165,30 @@ class Difference:
         self._try(STORAGE_POLICY, self._set_storage_policy)
         self._try(ERASURE_CODING, self._set_erasure_coding)
 
-    def close(self) -> None:
-        """Leaves the target only the rights that `allowed` gives to everybody, and full rights for
-        its owner. It then gets its owner and group, which is safe only in this state."""
+    def restrict(self) -> None:
+        """Narrows the target's mode until it is safe with any owner and group, and then sets those.
+        A caller who owns the target afterwards gets the rights that the other steps need."""
         allowed, is_directory = self.allowed, self._status.is_directory
-        most = first_mode(allowed.mode, has_acl=bool(allowed.acl), is_directory=is_directory)
+        most = interim_mode(allowed, has_acl=bool(allowed.acl), is_directory=is_directory)
+        denied_to_owner = ~allowed.mode & LIST << 6
+        is_in_use = is_directory and not has_unfinished_mode(self._present)
+        if is_in_use and self._present.owner != allowed.owner:
+            denied_to_owner = LIST << 6  # The directory may still hold the other owner's files.
         with suppress(*_REFUSALS):
-            self._set_mode(self._present.mode & (most | STICKY) | most & 0o700)
-            try:
-                self._set_owner(allowed.owner, allowed.group)
-            except AccessControl:
-                self._set_owner(self._present.owner, allowed.group)
+            self._set_mode(self._present.mode & (most | STICKY) & ~denied_to_owner)
+            with suppress(*_REFUSALS):
+                try:
+                    self._set_owner(allowed.owner, allowed.group)
+                except AccessControl:
+                    self._set_owner(self._present.owner, allowed.group)
+            if self._present.owner == self._way.caller:
+                self._set_mode(self._present.mode | most & 0o700)
 
-    def remove(self, keep_xattrs: KeepXAttrs) -> None:
+    def resolve(self, keep_xattrs: KeepXAttrs) -> None:
         """Sets the attributes, and leaves in `names` those that still differ."""
         is_locked = self._present.mode & 0o600 != 0o600 and self.names & {XATTRS, UNREAD}
         if is_locked or self.names & {OWNER, GROUP, ACL} or self.allowed != self.earlier:
-            self.close()
+            self.restrict()
         if UNREAD in self.names:
             self._compare_xattrs()
         self.set_policies()
@@ -221,7 +225,7 @@ class Difference:
         return ", ".join(f"{name} {values.get(name, '')}".strip() for name in sorted(names))
 
     def describe_rest(self) -> str:
-        """Names what `remove` has left, with its cure."""
+        """Names the attributes that `resolve` could not set, and the cure."""
         text = self.describe(self.names)
         if self.allowed == self.earlier:
             return f"{text}; a superuser's --overwrite sets what you may not"

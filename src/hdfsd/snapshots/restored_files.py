@@ -18,7 +18,6 @@ from hdfsd.base.errors import (
     IOFault,
 )
 from hdfsd.base.paths import RESERVED_RAW
-from hdfsd.client.access import first_mode
 from hdfsd.client.file_reader import Span
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.copying.attributes import xattrs_of
@@ -30,9 +29,9 @@ from hdfsd.copying.rules import Rules
 from hdfsd.copying.tally import COPY, SKIP, Tally, Unreadable, reading
 from hdfsd.fs.filesystem_types import FileStatus
 from hdfsd.snapshots.aside import Aside, require_no_writer
-from hdfsd.snapshots.exposure import Way
+from hdfsd.snapshots.exposure import Way, interim_mode
 from hdfsd.snapshots.outcomes import NOT_KEPT, OPEN, UPDATE, Differs
-from hdfsd.snapshots.restored_attributes import Difference
+from hdfsd.snapshots.restored_attributes import Difference, access_of
 from hdfsd.wire.checksum import ChunkChecksum
 from hdfsd.wire.messages import xattr
 
@@ -47,14 +46,14 @@ def kind_of(status: FileStatus) -> str:
 
 
 def settle(difference: Difference, target: Place, rules: Rules, tally: Tally, aside: Aside) -> bool:
-    """Does what the rules say about the attributes of an existing entry. Returns whether any have
-    differed. Raises Differs if they are to stay."""
+    """Sets the attributes in which an existing entry differs, and returns whether there were any.
+    Raises Differs instead if the rules do not allow overwriting."""
     if not (described := difference.describe(difference.names)):
         return False
     if not rules.overwrite:
         raise Differs(f"the snapshot has other attributes: {described}; --overwrite sets them")
     if not rules.dry_run:
-        difference.remove(aside.keep_xattrs)
+        difference.resolve(aside.keep_xattrs)
     if difference.names and not rules.dry_run:
         tally.add(NOT_KEPT, target, difference.describe_rest())
     else:
@@ -167,7 +166,9 @@ class FileRestorer(FileCopier):
         if difference.names:
             require_no_writer(target, present)
         has_time = present.modified_ms == status.modified_ms
-        if _has_time_of_creation(status) and (not has_time or _blocks(target)[0]):
+        # If the original itself is closed and still has this time, it was closed at the snapshot.
+        is_untouched = has_time and present.file_id == status.file_id
+        if _has_time_of_creation(status) and (not is_untouched or _blocks(target)[0]):
             self._name_as_open(target, is_certain=False)
         elif self._rules.overwrite and not (self._rules.dry_run or has_time or difference.names):
             difference.set_times()
@@ -188,7 +189,8 @@ class FileRestorer(FileCopier):
     def _copy(
         self, source: Place, status: FileStatus, target: Place, present: FileStatus | None
     ) -> None:
-        mode = first_mode(status.mode & 0o777, has_acl=status.has_acl or bool(self.way.gaps))
+        is_restricted = status.has_acl or bool(self.way.gaps)
+        mode = interim_mode(access_of(status, []), has_acl=is_restricted) & 0o777
         new = NewFile(FLAGS["CREATE"], mode, mode, False, block_size=status.block_size)
         if not status.erasure_coding:
             flags = new.flags | FLAGS["SHOULD_REPLICATE"]
@@ -230,7 +232,7 @@ class FileRestorer(FileCopier):
         def finish() -> None:
             self._verify(source, written)
             difference.compare_all(is_new=True)
-            difference.remove(self._aside.keep_xattrs)
+            difference.resolve(self._aside.keep_xattrs)
             self._tally.check()
             if present is not None:
                 self._aside.move(target.at(target.path.removeprefix(RESERVED_RAW)), present)
@@ -266,7 +268,7 @@ def _layout(file: Place, status: FileStatus) -> tuple[object, ...]:
 
 
 def _blocks(file: Place) -> tuple[bool, list[int]]:
-    """Returns whether a file is open, and its blocks. Unlike a read, this leaves its time alone."""
+    """Returns whether a file is open, and its block ids, without changing its time of access."""
 
     def describe(row: Any, path: str) -> tuple[bool, list[int]]:
         located = row.locations

@@ -54,7 +54,10 @@ def live_place(clients: Clients, text: str) -> Place:
     if not isinstance(place.handle, HdfsHandle):
         raise HdfsdError(f"{text} is not in hdfs://; hdfsd distcp copies to other file systems")
     if is_reserved(place.path) or SNAPSHOT_DIRECTORY in place.path.split("/"):
-        raise HdfsdError(f"{text}: write the ordinary path, without .snapshot or .reserved")
+        raise HdfsdError(
+            f"{text}: write the ordinary path, without .snapshot or .reserved; `restore --at` takes"
+            " the name of a snapshot"
+        )
     return place
 
 

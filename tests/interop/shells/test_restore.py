@@ -63,3 +63,9 @@ def test_attributes_zones_and_quotas(hadoop: Hadoop) -> None:
             "snapshots restore /data/zone"
         )
         assert everything(zone / "sub")["b"] == before[1]["sub/b"]
+
+        run("dfsadmin -setQuota 1000 /data", user=admin)
+        take_snapshot("limited", root / "data")
+        run("dfsadmin -clrQuota /data", user=admin)
+        run("snapshots restore /data --overwrite", user=admin)
+        assert root.hdfs.quota_usage("/data").quota == 1000

@@ -109,7 +109,7 @@ def test_a_snapshot_of_an_unfinished_restore_is_not_chosen(
 ) -> None:
     before = lose(top)
     with world.cut_after(3):
-        assert "Repeat the command with --at=s " in snapshots("restore /data/t", 1)
+        assert "restore this path with --at=s." in snapshots("restore /data/t", 1)
     take_snapshot("later", top.parent)
     assert "from the snapshot s of " in snapshots("restore /data/t")
     assert everything(top) == before
@@ -352,7 +352,7 @@ def test_a_snapshot_expires_meanwhile(
     once_before(world, method, expire)
     output = snapshots("restore /data/t --to /copy", 1)
     assert "snapshot s of /data has expired" in output
-    assert "Repeat the command" not in output
+    assert "To continue" not in output
     assert all(TREE[path] == data for path, data in tree_of(top.at("/copy")).items())
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import count
 from typing import Any
 
 import pytest
@@ -196,3 +197,115 @@ def test_older_damage_fails_and_shows_the_versions(table: Place, words: str) -> 
     snapshots(f"restore {words} --at ten")
     snapshots(f"restore {words} --at nine")
     assert tree_of(table) == TABLE
+
+
+@pytest.mark.parametrize("user", [SUPERUSER, "ann"])
+def test_an_owner_who_could_not_read_never_can(
+    world: MemoryClusters, table: Place, user: str
+) -> None:
+    def check(authority: str, method: str, request: Any) -> None:
+        world.before_call = lambda *_: None
+        for _, one in table.walk():
+            if ".tmp." in one.name or one.path == "/data/t/y=1/p0":
+                assert not one.mode & (0o400 if one.owner == "bob" else 0o044)
+        world.before_call = check
+
+    give(table, "ann")
+    table.hdfs.set_owner("/data/t/y=1/p0", "bob", None)
+    table.hdfs.set_mode("/data/t/y=1/p0", 0o044)
+    take_snapshot("s", table.parent)
+    (table / "y=1/p0").handle.delete()
+    world.user, world.before_call = user, check
+    assert "1 files restored" in snapshots("restore /data/t", int(user != SUPERUSER))
+
+
+def test_a_directory_that_kept_out_its_owner_comes_back(table: Place) -> None:
+    table.hdfs.set_owner("/data/t", "ann", "hr")
+    table.hdfs.set_mode("/data/t", 0o070)
+    before = rewrite(table)
+    table.handle.delete()
+    snapshots("restore /data/t")
+    assert everything(table) == before
+
+
+def test_an_unreadable_directory_is_not_changed(world: MemoryClusters, table: Place) -> None:
+    table.hdfs.set_mode("/data/t", 0o700)
+    rewrite(table)
+    give(table, "ann")
+    world.user = "ann"
+    assert "0 files restored, 1 failed;" in snapshots("restore /data/t --exact", 1)
+    assert mode_of(table) == 0o755
+
+
+def test_an_unfinished_directory_with_newer_entries_is_not_mixed(
+    world: MemoryClusters, table: Place
+) -> None:
+    rewrite(table)
+    table.handle.delete()
+    with world.cut_after(1):
+        snapshots("restore /data/t", 1)
+    build(table, {"y=3": None})
+    assert "would mix the old" in snapshots("restore /data/t", 1)
+
+
+def test_the_quota_of_the_snapshots_directory_comes_back(table: Place) -> None:
+    for names in (100, 200):
+        request = client_namenode.SetQuotaRequestProto(
+            path="/data", namespaceQuota=names, storagespaceQuota=1 << 40
+        )
+        table.hdfs.call_active("setQuota", request)
+        take_snapshot(f"s{names}", table.parent)
+    assert "attributes: quotas names=100;" in snapshots("restore /data --at s100", 1)
+    snapshots("restore /data --at s100 --overwrite")
+    assert table.hdfs.quota_usage("/data").quota == 100
+
+
+def test_a_copy_of_an_open_file_is_named_again(table: Place) -> None:
+    with table.hdfs.create("/data/t/log", plain_file(0o22)):
+        take_snapshot("s", table.parent)
+    table.handle.delete()
+    for _ in range(2):
+        assert "OPEN: /data/t/log" in snapshots("restore /data/t")
+
+
+@pytest.mark.parametrize("words", ["/data/t/_SUCCESS --to /data/t/y=2", "/data/t/y=1 --to /data"])
+def test_to_is_not_taken_for_the_directory_of_cp(
+    world: MemoryClusters, table: Place, words: str
+) -> None:
+    rewrite(table)
+    changes = world.changes
+    assert "To restore into it, write --to /data/" in snapshots(f"restore {words} --exact", 2)
+    assert "Give --to a path that does not" in snapshots("restore /data/t/y=1 --to /data/t", 1)
+    assert world.changes == changes
+
+
+def test_exact_keeps_an_inner_path_from_an_older_snapshot(table: Place) -> None:
+    rewrite(table)
+    take_snapshot("later", table.parent)
+    (table / "y=3").handle.delete()
+    snapshots("restore /data/t/y=1 /data/t --exact")
+    assert tree_of(table) == REWRITTEN | {"y=1": None, "y=1/p0": b"one"}
+
+
+def test_a_dry_run_fails_without_the_right_to_write(world: MemoryClusters, table: Place) -> None:
+    rewrite(table)
+    world.user = "ann"
+    assert "access=WRITE" in snapshots("restore /data/t/y=1 --dry-run", 1)
+
+
+def test_the_former_owner_never_reaches_newer_files(world: MemoryClusters, table: Place) -> None:
+    give(table, "ann")
+    table.hdfs.set_mode("/data/t", 0o700)
+    before = rewrite(table)
+    for changes in count(1):
+        table.handle.delete()
+        build(table, {"_SUCCESS": b"of bob", "newer": b"of bob"})
+        give(table, "bob")
+        table.hdfs.set_mode("/data/t", 0o700)
+        with world.cut_after(changes):
+            snapshots("restore /data/t --exact", None)
+        if b"of bob" not in tree_of(table).values():
+            break
+        assert table.hdfs.status("/data/t").owner == "bob" or mode_of(table) & 0o500 == 0
+        snapshots("restore /data/t --exact")
+        assert everything(table) == before

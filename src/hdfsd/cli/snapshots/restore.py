@@ -52,8 +52,8 @@ def declare(parser: argparse.ArgumentParser) -> None:
         help="a snapshot's name, or the latest time: 2026-03-01, 2026-03-01T14:00 or an age such"
         " as 2h (default: the newest snapshot that has PATH)",
     )
-    add("--to", metavar="PATH", help="restore under this name, or a glob's matches below it")
-    add("--overwrite", action="store_true", help="also restore what differs, and move it aside")
+    add("--to", metavar="PATH", help="the new name of PATH, or the directory for a glob's matches")
+    add("--overwrite", action="store_true", help="also move aside and restore what differs")
     add("--exact", action="store_true", help="like --overwrite, and move newer entries aside too")
     add("--dry-run", action="store_true", help="only show what would happen")
     parser.epilog = "Exit codes: 0 all is back, 1 something differs or has failed, 2 wrong use."
@@ -91,6 +91,8 @@ def run(clients: Clients, options: argparse.Namespace) -> int:
     if to is not None and len(found) > 1:
         raise UsageError("--to takes one path, or one glob below one directory with snapshots")
     now_ms = RealClock().wall_ms()
+    # Outer paths come first, or --exact would move aside what an inner path has just restored.
+    found.sort(key=lambda one: one.place.path.rstrip("/").count("/"))
     chosen = [(one, one.choose(options.at, now_ms)) for one in found]
     return max([_restore(history, snapshot, to, options) for history, snapshot in chosen])
 
@@ -114,7 +116,7 @@ def _restore(
     except BaseException as error:
         if report.events and not options.dry_run:
             # Without --at, a later run might choose a newer snapshot that has this partial result.
-            again = f" Repeat the command with --at={shlex.quote(snapshot.name)} to continue."
+            again = f" To continue, restore this path with --at={shlex.quote(snapshot.name)}."
             _say(f"Unfinished: {report.counts()}.{'' if isinstance(error, Expired) else again}")
         raise
     if options.dry_run:
@@ -141,10 +143,10 @@ def _show_losses(history: History, chosen: Snapshot, options: argparse.Namespace
     kinds = KINDS if options.exact else (DELETED, CHANGED)
     losses = list(history.losses(chosen, kinds))
     if losses:
-        _say("Nothing was restored, so the damage may be older. Choose one of these with --at:")
+        _say("Nothing was restored. If the damage is older, choose one of these with --at:")
     for snapshot, changes in losses:
         since = "; ".join(changes.describe(kind) for kind in kinds if changes.counts[kind])
-        _say(f"  {snapshot.name} of {time_of(snapshot)}, since which there are {since}")
+        _say(f"  {snapshot.name} of {time_of(snapshot)}, since then: {since}")
     return bool(losses)
 
 
