@@ -8,8 +8,7 @@ from __future__ import annotations
 
 import sys
 from collections import Counter
-
-from defusedxml import ElementTree
+from xml.etree import ElementTree
 
 SHOWN = 30
 

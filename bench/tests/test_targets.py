@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 from unittest.mock import patch
-
-from defusedxml import ElementTree
+from xml.etree import ElementTree
 
 from bench.experiments import python_clients
 from bench.report import chart

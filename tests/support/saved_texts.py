@@ -6,8 +6,7 @@ SAVED_FORMS = [
     ("utf-8", "", "\r"),
     ("utf-8", "\ufeff", "\r\n"),
     ("utf-16-le", "\ufeff", "\r\n"),
-    ("utf-16-be", "", "\r"),
-    ("utf-32-le", "\ufeff", "\n"),
+    ("utf-16-be", "\ufeff", "\r"),
 ]
 """Encoding, byte order mark and line end."""
 

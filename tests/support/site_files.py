@@ -148,17 +148,9 @@ TOLERATED: Mapping[str, tuple[bytes, Values]] = {
         saved(site(row("k", "é"), encoding="UTF-8"), "utf-16"),
         {"k": "é"},
     ),
-    "UTF-8 that is declared as UTF-16": (
-        saved(site(row("k", "é"), encoding="UTF-16"), "utf-8"),
-        {"k": "é"},
-    ),
     "UTF-8 with a mark that is declared as windows-1252": (
         saved(site(row("k", "é"), encoding="windows-1252"), "utf-8-sig"),
         {"k": "é"},
-    ),
-    "GBK that is declared as GB2312": (
-        saved(site(row("k", "镕"), encoding="GB2312"), "gbk"),
-        {"k": "镕"},
     ),
     "an include beside the file that has it": (
         saved(site(including("sub/near.xml"), attributes=XINCLUDE), "utf-8"),

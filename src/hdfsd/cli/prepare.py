@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from hdfsd.base.command_syntax import CONFIG, HELP, SETTING, Argument, Option, Syntax
 from hdfsd.base.errors import DENIALS, ConfigError, HdfsdError
+from hdfsd.base.texts import plain_text
 from hdfsd.base.units import parse_duration_ms
 from hdfsd.cli.common.denials import denial_advice
 from hdfsd.config.configuration import Configuration
@@ -129,7 +130,7 @@ def _workers(conf: Configuration) -> tuple[str, ...]:
         return ()
     path = Path(conf.directory, WORKERS)
     try:
-        return workers_in(read_small(path).decode("utf-8-sig"))
+        return workers_in(plain_text(read_small(path)))
     except FileNotFoundError:
         return ()
     except UnicodeError as error:

@@ -8,13 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from xml.etree.ElementTree import ParseError
 
-from defusedxml import DefusedXmlException
-from defusedxml.ElementTree import DefusedXMLParser
+from lxml import etree
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.site_encoding import decoded
+from hdfsd.base.texts import Element, XmlError, cause_of, parse_xml
 
 SITE_FILE_BYTES_MAX = 16 << 20
 Included = tuple[str, str | bytes]
@@ -24,14 +22,23 @@ FindIncluded = Callable[[str, str], Included | None]
 is no such file."""
 
 _PARTS = ("name", "value", "final")
+_ESCAPES = "& is written &amp; and < is written &lt;"
+_ENTITIES = "external entities are not read: use xi:include"
+_ENCODING = "save the file as UTF-8, or name its encoding in the XML declaration"
 _HINTS = {
-    3: "the file is empty; without settings, write <configuration/>",
-    4: "& is written &amp; and < is written &lt;",
-    9: "all properties belong into one <configuration>",
-    17: "nothing may stand before <?xml",
-    27: 'xi: needs <configuration xmlns:xi="http://www.w3.org/2001/XInclude">',
+    4: "the file is empty, or is not XML; without settings, write <configuration/>",
+    5: "all properties belong into one <configuration>",
+    23: _ESCAPES,
+    26: _ENTITIES,
+    27: _ENTITIES,
+    32: _ENCODING,
+    64: "nothing may stand before <?xml",
+    65: "or the file is not in the encoding that it declares",
+    68: _ESCAPES,
+    81: _ENCODING,
+    201: 'xi: needs <configuration xmlns:xi="http://www.w3.org/2001/XInclude">',
 }
-"""The hint for each of expat's error codes (XML_Error)."""
+"""The hint for each of libxml2's error codes (xmlParserErrors)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,27 +73,26 @@ def properties_of(
     Raises ConfigError with file, line and cause."""
     if len(content) > SITE_FILE_BYTES_MAX:
         raise ConfigError(f"{name}: larger than {SITE_FILE_BYTES_MAX} bytes: no configuration file")
-    text = decoded(name, content) if isinstance(content, bytes) else content
-    reader = _Reader(name, find, above)
-    parser = DefusedXMLParser(target=reader, encoding="utf-8", forbid_entities=False)
-    reader.line = lambda: int(parser.parser.CurrentLineNumber)
-    try:
-        parser.feed(text.encode("utf-8", "surrogatepass"))
-        parser.close()
-    except DefusedXmlException as error:
+    top, reader = _parsed(name, content), _Reader(name, find, above)
+    reader.read(top)
+    if (tag := _local(top.tag)) != "configuration" and not reader.found:
         raise ConfigError(
-            f"{name}:{reader.line()}: external entities are not read: use xi:include"
-        ) from error
-    except ParseError as error:
-        cause = str(error).partition(": line")[0]
-        if error.code in _HINTS:
-            cause += f" ({_HINTS[error.code]})"
-        raise ConfigError(f"{name}:{error.position[0]}: not well-formed XML: {cause}") from error
-    if reader.top != "configuration" and not reader.found:
-        raise ConfigError(
-            f"{name}:{reader.top_line}: the top element is <{reader.top}>, not <configuration>"
+            f"{name}:{top.sourceline}: the top element is <{tag}>, not <configuration>"
         )
     return [one for one in reader.found if with_empty or one.final or one.value is not None]
+
+
+def _parsed(name: str, content: str | bytes) -> Element:
+    try:
+        if isinstance(content, str):
+            return parse_xml(content.encode("utf-8", "surrogatepass"), "utf-8")
+        return parse_xml(content)
+    except XmlError as error:
+        code: int = error.code  # type: ignore[attr-defined]
+        hint = f" ({_HINTS[code]})" if code in _HINTS else ""
+        raise ConfigError(
+            f"{name}:{error.lineno}: not well-formed XML: {cause_of(error)}{hint}"
+        ) from error
 
 
 @dataclass(slots=True)
@@ -98,16 +104,13 @@ class _Include:
 
 
 class _Reader:
-    """Receives the elements of one file from the XML parser."""
+    """Collects the properties among the elements of one file."""
 
     def __init__(self, name: str, find: FindIncluded, above: tuple[str, ...]) -> None:
         self._name = name
         self._find = find
         self._above = above
-        self.line: Callable[[], int] = lambda: 0
-        self.top = ""
-        """The outermost element."""
-        self.top_line = 0
+        self._line = 0
         self.found: list[Property] = []
         self._parts: dict[str, str] | None = None
         """The parts of the property that is being read."""
@@ -117,18 +120,25 @@ class _Reader:
         self._includes: list[_Include] = []
         """The open include elements."""
 
-    def start(self, tag: str, attributes: dict[str, str]) -> None:
-        tag = _local(tag)
-        if not self.top:
-            self.top, self.top_line = tag, self.line()
+    def read(self, top: Element) -> None:
+        for event, element in etree.iterwalk(top, events=("start", "end")):
+            self._line = element.sourceline
+            if event == "start":
+                self._start(_local(element.tag), dict(element.attrib))
+                self._text.append(element.text or "")
+            else:
+                self._end(_local(element.tag))
+                self._text.append(element.tail or "")
+
+    def _start(self, tag: str, attributes: dict[str, str]) -> None:
         if tag == "property":
             own = {_local(name): value for name, value in attributes.items()}
             self._parts = {part: own[part] for part in _PARTS if part in own}
-            self._value_line, self._has_unknown_part = self.line(), False
+            self._value_line, self._has_unknown_part = self._line, False
         elif tag in _PARTS:
             self._text.clear()
             if tag == "value":
-                self._value_line = self.line()
+                self._value_line = self._line
         elif tag == "include":
             self._includes.append(self._include(attributes.get("href")))
         elif tag == "fallback" and self._includes:
@@ -138,11 +148,7 @@ class _Reader:
             if tag.lower() == "name":
                 self._text.clear()
 
-    def data(self, text: str) -> None:
-        self._text.append(text)
-
-    def end(self, tag: str) -> None:
-        tag = _local(tag)
+    def _end(self, tag: str) -> None:
         if tag == "property":
             self._end_property()
         elif tag in _PARTS:
@@ -151,10 +157,7 @@ class _Reader:
             self._end_include()
         elif tag.lower() == "name" and not self._is_ignored():
             key = "".join(self._text).strip()
-            self.found.append(Property(key, None, False, self._name, self.line(), is_misspelt=True))
-
-    def close(self) -> None:
-        """Does nothing, but the parser requires this method."""
+            self.found.append(Property(key, None, False, self._name, self._line, is_misspelt=True))
 
     def _is_ignored(self) -> bool:
         """Returns whether this is the fallback of an include that was found."""
@@ -181,7 +184,7 @@ class _Reader:
 
     def _include(self, href: str | None) -> _Include:
         if href is None or self._is_ignored():
-            return _Include("", self.line(), is_found=True)
+            return _Include("", self._line, is_found=True)
         try:
             included = self._find(href, self._name)
         except ConfigError as error:
@@ -192,7 +195,7 @@ class _Reader:
             if name in above:
                 raise self._error(f"xi:include of {href!r}: the file includes itself")
             self.found += properties_of(name, content, self._find, above, with_empty=True)
-        return _Include(href, self.line(), included is not None)
+        return _Include(href, self._line, included is not None)
 
     def _end_include(self) -> None:
         include = self._includes.pop()
@@ -202,7 +205,7 @@ class _Reader:
             )
 
     def _error(self, cause: str, line: int | None = None) -> ConfigError:
-        return ConfigError(f"{self._name}:{line or self.line()}: {cause}")
+        return ConfigError(f"{self._name}:{line or self._line}: {cause}")
 
 
 def _local(tag: str) -> str:

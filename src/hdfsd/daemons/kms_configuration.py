@@ -9,8 +9,8 @@ from pathlib import Path
 from types import MappingProxyType
 
 from hdfsd.base.errors import ConfigError
+from hdfsd.base.texts import plain_text
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.site_encoding import plain_text
 from hdfsd.daemons.ignored_words import ignore_words
 from hdfsd.io.security.credentials import NO_PASSWORD
 from hdfsd.io.site import KMS_FILE, generic_options, read_configuration, resource, with_variables

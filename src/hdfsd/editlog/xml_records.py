@@ -10,9 +10,9 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from xml.parsers import expat
 
 from hdfsd.base.errors import CorruptData
+from hdfsd.base.texts import XmlError, XmlStream, cause_of
 
 DEPTH_MAX = 16
 """Maximum depth of elements inside DATA; Hadoop's deepest record has three levels."""
@@ -129,28 +129,20 @@ class DocumentReader:
         self._text: list[str] = []
         self._stack: list[XmlElement] = []
         self._records: list[OpRecord] = []
-        self._parser = parser = expat.ParserCreate()
-        parser.buffer_text = True
-        parser.StartElementHandler = self._open
-        parser.EndElementHandler = self._close
-        parser.CharacterDataHandler = self._text.append
-        parser.StartDoctypeDeclHandler = self._refuse_doctype
+        self._stream = XmlStream(self)
 
-    def feed(
-        self, data: str | bytes, *, last: bool = False
-    ) -> tuple[list[OpRecord], CorruptData | None]:
+    def feed(self, data: bytes, *, last: bool = False) -> tuple[list[OpRecord], CorruptData | None]:
         """Parses the next piece. Returns the records that are now complete, and the error that
         follows them, if any."""
         damage = None
         try:
-            self._parser.Parse(data, last)
+            self._stream.feed(data, last=last)
             if last and self._expect is not _Expect.NOTHING:
                 raise BadXml("expecting </EDITS>")
-        except expat.ExpatError as error:
-            cause = f"line {error.lineno}: {expat.ErrorString(error.code)}"
-            damage = CorruptData(self._where, None, cause)
+        except XmlError as error:
+            damage = self.damage(cause_of(error), self._stream.line)
         except BadXml as error:
-            damage = self.damage(str(error), self._parser.CurrentLineNumber)
+            damage = self.damage(str(error), self._stream.line)
         records, self._records = self._records, []
         return records, damage
 
@@ -158,10 +150,18 @@ class DocumentReader:
         """Returns an error with the name of the document and the line."""
         return CorruptData(self._where, None, f"line {line}: {cause}")
 
-    def _refuse_doctype(self, *_: object) -> None:
+    # The parser calls the following methods (XmlTarget).
+
+    def data(self, text: str) -> None:
+        self._text.append(text)
+
+    def close(self) -> None:
+        """Does nothing, but the parser requires this method."""
+
+    def doctype(self, *_: object) -> None:
         raise BadXml("a document type declaration is not allowed in an edit log")
 
-    def _open(self, name: str, _: object) -> None:
+    def start(self, name: str, _: object) -> None:
         self._text.clear()
         if self._expect is _Expect.INSIDE_DATA:
             if len(self._stack) > DEPTH_MAX:
@@ -183,7 +183,7 @@ class DocumentReader:
         if within is _Expect.INSIDE_DATA:
             self._stack = [XmlElement()]
 
-    def _close(self, name: str) -> None:
+    def end(self, name: str) -> None:
         exact = unescape("".join(self._text))
         text = exact.strip(_JAVA_BLANKS)
         self._text.clear()
@@ -207,7 +207,7 @@ class DocumentReader:
         element = self._stack.pop()
         element.value, element.exact = text, exact
         if not self._stack:
-            line = self._parser.CurrentLineNumber
+            line = self._stream.line
             self._records.append(OpRecord(self._opcode, element, line))
             self._expect = _Expect.RECORD
 

@@ -7,14 +7,10 @@ letter case of elements, schema ids and codecs, and accepts empty options.
 from __future__ import annotations
 
 import re
-from xml.etree.ElementTree import Element, ParseError
-
-from defusedxml import DefusedXmlException
-from defusedxml.ElementTree import fromstring
 
 from hdfsd.base.errors import ConfigError, IllegalArgument
 from hdfsd.base.java.hash_map_order import hash_map_order
-from hdfsd.config.site_encoding import decoded
+from hdfsd.base.texts import Element, XmlError, parse_xml
 from hdfsd.erasure.layout import Layout
 from hdfsd.erasure.policies import described
 from hdfsd.wire.integers import uint32
@@ -58,9 +54,9 @@ def _root(name: str, content: bytes) -> Element:
     if len(content) > FILE_BYTES_MAX:
         raise ConfigError(f"{name}: larger than {FILE_BYTES_MAX} bytes: no EC policy file")
     try:
-        root: Element = fromstring(decoded(name, content).lstrip())
-    except (ParseError, DefusedXmlException, UnicodeError) as error:
-        raise ConfigError(f"Failed to load EC policy file: {name}: {error}") from error
+        root = parse_xml(content.lstrip())
+    except XmlError as error:
+        raise ConfigError(f"Failed to load EC policy file: {name}: {error.msg}") from error
     if _tag(root) != "configuration":
         raise ConfigError(f"{_BAD_FILE}: top-level element not <configuration>")
     return root

@@ -9,6 +9,7 @@ from errno import EFBIG, ENOENT
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
+from hdfsd.base.texts import plain_text
 from hdfsd.blocks.host_lists import (
     ANY_PORT,
     DECOMMISSIONED,
@@ -21,7 +22,6 @@ from hdfsd.blocks.host_lists import (
 )
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.site_defaults import EXCLUDE_KEY
-from hdfsd.config.site_encoding import plain_text
 from hdfsd.io import resolver
 from hdfsd.io.java_addresses import look_up_all
 from hdfsd.io.small_files import read_small
@@ -109,6 +109,8 @@ def _text_of(conf: Configuration, key: str) -> str:
         return ""
     try:
         return plain_text(_read_in_time(path, conf.value(TIMEOUT_KEY)), "replace")
+    except UnicodeDecodeError as error:
+        raise ConfigError(f"{key}={path}: {error.reason}") from error
     except queue.Empty:
         raise ConfigError(f"{key}={path}: the file was not read within {TIMEOUT_KEY}") from None
     except OSError as error:

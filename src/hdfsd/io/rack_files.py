@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from functools import lru_cache, partial
 
 from hdfsd.base.errors import ConfigError
+from hdfsd.base.texts import plain_text
 from hdfsd.blocks.topology.sources import (
     RackSource,
     ScriptFailed,
@@ -25,7 +26,6 @@ from hdfsd.blocks.topology.sources import (
 )
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.fields import is_accepted
-from hdfsd.config.site_encoding import plain_text
 from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.io.small_files import read_small
 

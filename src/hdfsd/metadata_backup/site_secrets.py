@@ -10,7 +10,6 @@ from contextlib import suppress
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.keys import has_credentials, is_secret
-from hdfsd.config.site_encoding import plain_text
 
 _STORES = (".jceks", ".jks", ".p12", ".pfx", ".key", ".keystore")
 _SECRET = re.compile(r"(password|secret|\.auth)\s*(</name>|=)|PRIVATE KEY-----", re.IGNORECASE)
@@ -24,7 +23,9 @@ _BINARY_STARTS = (b"\xfe\xed\xfe\xed", b"\xce\xce\xce\xce", b"HDTS")
 
 def holds_secret(name: str, content: bytes) -> bool:
     """Returns whether a site file is recognisably a store of keys, or sets a password."""
-    if name.lower().endswith(_STORES) or _SECRET.search(plain_text(content, "replace")):
+    # Without its zero bytes, ASCII text is the same in every encoding of Unicode.
+    text = content.replace(b"\0", b"").decode("utf-8-sig", "ignore")
+    if name.lower().endswith(_STORES) or _SECRET.search(text):
         return True
     # `is_secret` also covers ZooKeeper's ACLs, which hold only the hashes of passwords.
     return any(

@@ -6,8 +6,8 @@ import os
 from dataclasses import dataclass
 
 from hdfsd.base.errors import CorruptData, IllegalArgument, IOFault
+from hdfsd.base.texts import plain_text
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.site_encoding import plain_text
 from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.daemons.kms_configuration import PASSWORD_VARIABLE
 from hdfsd.io.security.credentials import NO_PASSWORD

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
-from xml.etree import ElementTree
 
 from hdfsd.base.errors import ConfigError
+from hdfsd.base.texts import XmlError, parse_xml
 from hdfsd.io.site import current_user
 from hdfsd.minicluster.credentials import client_variables, realm_of
 from hdfsd.minicluster.layout import ClusterPlan
@@ -48,8 +48,8 @@ def _settings_in(path: Path) -> dict[str, str]:
     """Reads a site file of the cluster. Unlike the stored plan, the file includes the settings
     that `--faults` and environment variables have added for the latest start."""
     try:
-        rows = ElementTree.parse(path).iter("property")
-    except (OSError, ElementTree.ParseError) as error:
+        rows = parse_xml(path.read_bytes()).iter("property")
+    except (OSError, XmlError) as error:
         raise ConfigError(f"{path}: {error}: hdfsd cluster up writes this file anew") from error
     return {row.findtext("name", ""): row.findtext("value", "") for row in rows}
 

@@ -7,9 +7,8 @@ import logging
 from collections.abc import Sequence
 from contextlib import suppress
 
-from defusedxml import ElementTree
-
 from hdfsd.base.errors import ConfigError, HdfsdError
+from hdfsd.base.texts import XmlError, parse_xml
 from hdfsd.config.configuration import Configuration, SetProperty
 from hdfsd.config.nameservices import NameNodeAddresses, namenodes
 from hdfsd.config.web_addresses import url_of
@@ -60,13 +59,13 @@ async def _ask(http: HttpClient, node: NameNodeAddresses) -> Limits | None:
     try:
         page = await read_page(http, f"{url_of(node.http)}/conf", TIMEOUT_MS)
         return _limits_in(page)
-    except (HdfsdError, OSError, ValueError, ElementTree.ParseError) as error:
+    except (HdfsdError, OSError, ValueError, XmlError) as error:
         log.info("can't read the settings of %s: %s", node.http, error)
         return None
 
 
 def _limits_in(page: bytes) -> Limits | None:
-    rows = {row.findtext("name"): row for row in ElementTree.fromstring(page).iter("property")}
+    rows = {row.findtext("name"): row for row in parse_xml(page).iter("property")}
     entries = {
         key: SetProperty(rows[key].findtext("value", ""), False, "/conf")
         for key in (DIRECTORY_KEY, FILE_SYSTEM_KEY, ORDERED_KEY)

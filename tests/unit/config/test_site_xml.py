@@ -32,7 +32,7 @@ BROKEN = [
     ("", "1: not well-formed XML: .*the file is empty"),
     ("<configuration>", "1: not well-formed"),
     ("\n<conf/>", "2: the top element is <conf>"),
-    (site("<property>", "</configuration>"), "2: .*mismatched tag"),
+    (site("<property>", "</configuration>"), "2: .*tag mismatch"),
     (site("<property><value>1</value></property>"), "2: .* and no <name>"),
     (site("<Property><name>a</name><value>1</value></Property>"), "2: .* upper and lower case"),
     (site(row("k", "a"), "a&b"), "2: .*& is written &amp;"),
@@ -41,7 +41,7 @@ BROKEN = [
     (site() + site(), "4: .*one <configuration>"),
     (
         '<!DOCTYPE c [<!ENTITY x SYSTEM "y">]><configuration>&x;</configuration>',
-        "1: external entities are not read: use xi:include",
+        "1: .*external entities are not read: use xi:include",
     ),
     (
         '<configuration xmlns:xi="http://www.w3.org/2001/XInclude">\n<xi:include href="o.xml"/>\n'
@@ -55,6 +55,14 @@ BROKEN = [
 def test_a_file_that_is_no_configuration(text: str, cause: str) -> None:
     with pytest.raises(ConfigError, match=rf"^x:{cause}"):
         properties_of("x", text)
+
+
+@pytest.mark.parametrize(
+    ("declared", "real"), [("", "cp1252"), ("UTF-16", "utf-8"), ("klingon", "utf-8")]
+)
+def test_a_wrong_encoding_is_refused(declared: str, real: str) -> None:
+    with pytest.raises(ConfigError, match=r"^x:\d: not well-formed XML: .*\(.*encoding"):
+        properties_of("x", site(row("k", "é"), encoding=declared).encode(real))
 
 
 GOOD = site(row("dfs.replication", "2"), row("a", "${b}", "<final>true</final>"), row("b", "<"))

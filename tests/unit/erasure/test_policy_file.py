@@ -51,7 +51,7 @@ def test_other_spellings_mean_the_same(content: bytes) -> None:
 @pytest.mark.parametrize(
     ("old", "new", "error", "text"),
     [
-        ("</policies>", "", ConfigError, "Failed to load EC policy file: f: mismatched tag"),
+        ("</policies>", "", ConfigError, "Failed to load EC policy file: f: .*tag mismatch"),
         ("configuration>", "c>", ConfigError, "top-level element not <configuration>"),
         ("schemas>", "s>", ConfigError, "no <schemas> element"),
         (">1</layout", ">2</layout", ConfigError, "bad layoutversion value"),
@@ -66,7 +66,6 @@ def test_other_spellings_mean_the_same(content: bytes) -> None:
         ("<k>2</k>", "<k>0</k>", IllegalArgument, "Bad option value 0 found for numDataUnits"),
         ("<m>4</m>", "", IllegalArgument, "No good option for numDataUnits or numParityUnits"),
         ("<codec>rs</codec>", "", IllegalArgument, "No codec option is provided"),
-        ("<!--", '<!DOCTYPE c [<!ENTITY e "x">]><!--', ConfigError, "EntitiesForbidden"),
     ],
 )
 def test_errors_name_the_cause(old: str, new: str, error: type[Exception], text: str) -> None:

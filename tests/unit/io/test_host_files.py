@@ -117,7 +117,12 @@ def test_one_json_file_with_the_state_of_each_datanode(tmp_path: Path) -> None:
         combined(tmp_path, "[{}]")
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "cp1252"])
+def test_utf16_without_a_mark_is_refused(tmp_path: Path) -> None:
+    with pytest.raises(ConfigError, match="byte order mark"):
+        lists_in(tmp_path, "utf-16-le", exclude="dn1\n")
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
 def test_the_encoding_does_not_matter(tmp_path: Path, encoding: str) -> None:
     text = "dn1\r\n10.0.0.3 # Zürich\r\n"
     lists = lists_in(tmp_path, encoding, hosts=text, exclude=text)

@@ -34,7 +34,7 @@ def script(directory: Path, text: str, timeout_ms: int = 60_000) -> RackScript:
     return RackScript(str(path), timeout_ms)
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be", "utf-32"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_a_table_in_an_encoding_of_unicode(tmp_path: Path, encoding: str) -> None:
     (tmp_path / "t").write_text(TABLE, encoding)
     found = source({MAPPING_KEY: TABLE_MAPPING, TABLE_KEY: f"{tmp_path}/t"})

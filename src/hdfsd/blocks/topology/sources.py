@@ -9,8 +9,8 @@ import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from hdfsd.base.texts import plain_text
 from hdfsd.blocks.topology.racks import rack_of, require_one_depth
-from hdfsd.config.site_encoding import plain_text
 
 _HOST = re.compile(r"[\w:][\w.:%-]*", re.ASCII)
 """A host name or address. It never begins with a dash, so no program takes it for an option."""

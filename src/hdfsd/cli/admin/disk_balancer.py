@@ -19,12 +19,12 @@ from hdfsd.base.command_parser import Messages, parse_line
 from hdfsd.base.command_syntax import Argument, Option, Source, Syntax, one_of
 from hdfsd.base.errors import HdfsdError, IOFault, UsageError
 from hdfsd.base.ids import Address
+from hdfsd.base.texts import plain_text
 from hdfsd.blocks.host_lists import words_of
 from hdfsd.cli.admin import disk_balancer_texts as texts
 from hdfsd.cli.common.daemon_calls import call_daemon, daemon_address, default_hdfs
 from hdfsd.cli.common.paths_and_commands import absolute, message_of
 from hdfsd.cli.common.valued_options import integer
-from hdfsd.config.site_encoding import plain_text
 from hdfsd.datanode.disk_balancer import plan_files
 from hdfsd.datanode.disk_balancer.planner import Disk, Node, plan_moves
 from hdfsd.datanode.disk_balancer.progress import Result
@@ -312,6 +312,8 @@ def _volumes_report(filesystems: FileSystems, nodes: Sequence[Node], typed: str)
     if typed.startswith("file://"):
         try:
             listed = plain_text(read_small(uris.file_path(typed)), "replace")
+        except UnicodeDecodeError as error:
+            return [*lines, f"{typed}: {error.reason}"]
         except FileNotFoundError:
             return [
                 *lines,

@@ -8,8 +8,8 @@ from datetime import datetime
 
 from hdfsd.balancing.exit_status import ExitStatus
 from hdfsd.base.errors import ConfigError, HdfsdError, InvariantBroken, IOFault, RemoteFault
+from hdfsd.base.texts import plain_text
 from hdfsd.cli.common.interruptions import cleaning_up_at_signals
-from hdfsd.config.site_encoding import plain_text
 from hdfsd.io.process.background_start import report_start
 from hdfsd.io.small_files import read_small
 

@@ -19,12 +19,12 @@ from hdfsd.base.globs import (
 )
 from hdfsd.base.java.patterns import java_pattern
 from hdfsd.base.paths import as_utf8
+from hdfsd.base.texts import plain_text
 from hdfsd.cli.common.interruptions import cleaning_up_at_signals
 from hdfsd.cli.distcp.keys import FILTERS_FILE_KEY, PATTERN_KEY, TIMES_KEY, check_keys, unused_keys
 from hdfsd.cli.distcp.options import SYNTAX, WITHOUT_EFFECT, Given, parse, request_of
 from hdfsd.cli.distcp.output import Report, progress_bar
 from hdfsd.config.configuration import Configuration
-from hdfsd.config.site_encoding import plain_text
 from hdfsd.copying.handles import plain_file
 from hdfsd.copying.job import Job
 from hdfsd.copying.places import Clients, Place

@@ -22,7 +22,6 @@ from hdfsd.cli.common.generic_usage import GENERIC_USAGE
 from hdfsd.cli.common.local_files import mapped
 from hdfsd.cli.common.posix_options import parse_posix
 from hdfsd.cli.inspect.command_lines import OEV
-from hdfsd.config.site_encoding import decoded_pieces
 from hdfsd.editlog.ops import EditOp
 from hdfsd.editlog.segment import read_header, recovered_ops
 from hdfsd.editlog.views import (
@@ -215,9 +214,8 @@ def _binary_ops(source: BinaryIO, options: ViewerOptions) -> Iterator[_Found]:
 def _xml_ops(source: BinaryIO, options: ViewerOptions) -> Iterator[_Found]:
     document = DocumentReader(source.name)
     announced = False
-    pieces = decoded_pieces(source.name, iter(lambda: source.read(PIECE_BYTES), b""))
-    for text in itertools.chain(pieces, [None]):
-        records, damage = document.feed(text or "", last=text is None)
+    for piece in itertools.chain(iter(lambda: source.read(PIECE_BYTES), b""), [b""]):
+        records, damage = document.feed(piece, last=not piece)
         if document.layout_version is not None and not announced:
             announced = True
             yield document.layout_version

@@ -1,7 +1,8 @@
 """Core. Parses the XML of an image in pieces: for each section, its elements one by one.
 
 Text keeps its white space, because names may begin or end with it. A document type declaration is
-refused: this format needs none, and entities can expand without limit.
+refused: this format needs none, and entities can expand without limit. The document is decoded
+before it is parsed, because the carriage returns in its names must be escaped first.
 """
 
 from __future__ import annotations
@@ -9,13 +10,16 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
-from xml.parsers import expat
+
+import webencodings
 
 from hdfsd.base.errors import CorruptData
-from hdfsd.config.site_encoding import decoded_pieces
+from hdfsd.base.texts import XmlError, XmlStream, cause_of
 from hdfsd.editlog.xml_records import DEPTH_MAX, BadXml, XmlElement, unescape
 
 ROOT = "fsimage"
+HEAD_CHARACTERS = 1024
+"""The first line ends within this many characters."""
 _LONE_CR = re.compile(r"\r(?!\n)")
 _CR_LINES = re.compile(r"[^\n]*?>[ \t]*\r[\r \t]*<[^/]")
 """The beginning of a document whose lines end with a carriage return."""
@@ -41,50 +45,58 @@ class ImageDocument:
         self._text: list[str] = []
         self._has_cr_lines = False
         self._start_line = 1
-        self._parser = parser = expat.ParserCreate()
-        parser.buffer_text = True
-        parser.StartElementHandler = self._start
-        parser.EndElementHandler = self._end
-        parser.CharacterDataHandler = self._text.append
-        parser.StartDoctypeDeclHandler = self._refuse_doctype
+        self._stream = XmlStream(self, "utf-8")
 
     def items(self, pieces: Iterable[bytes]) -> Iterator[Item]:
-        """Yields the items of the document. Raises CorruptData with the line where the document is
-        damaged, and ConfigError for bytes that are not in its encoding."""
-        held = ""
-        for number, piece in enumerate(decoded_pieces(self.where, pieces)):
-            if number == 0:
-                self._has_cr_lines = _CR_LINES.match(piece) is not None
-            text = held + piece
-            held = "\r" if text.endswith("\r") else ""
-            yield from self._feed(text.removesuffix("\r"))
-        yield from self._feed(held and "\n", last=True)
+        """Yields the items of a document in UTF-8, or in UTF-16 with a byte order mark. Raises
+        CorruptData with the line where the document is damaged."""
+        held, is_head = "", True
+        try:
+            for piece in webencodings.iter_decode(pieces, "utf-8", "strict")[0]:
+                held += piece
+                if is_head:
+                    self._has_cr_lines = _CR_LINES.match(held) is not None
+                    is_head = len(held) < HEAD_CHARACTERS
+                if not is_head:
+                    yield from self._feed(held.removesuffix("\r"))
+                    held = "\r" if held.endswith("\r") else ""
+        except UnicodeDecodeError as error:
+            line = self._stream.line + held.count("\n") + error.object.count(b"\n", 0, error.start)
+            cause = f"byte 0x{error.object[error.start]:02x} is not {error.encoding}"
+            raise self.damage(f"{cause}: save the file as UTF-8", line) from error
+        yield from self._feed(held.removesuffix("\r"), last=True)
 
     def damage(self, cause: str, line: int) -> CorruptData:
         return CorruptData(self.where, None, f"line {line}: {cause}")
 
     def _feed(self, text: str, *, last: bool = False) -> Iterator[Item]:
         damage = None
-        if not self._has_cr_lines:
-            # Hadoop writes a carriage return in a name unescaped, and an XML parser would turn it
-            # into a line feed. A carriage return before a line feed is a line end that an editor
-            # wrote.
-            text = _LONE_CR.sub("&#13;", text)
+        # Hadoop writes a carriage return in a name unescaped, and an XML parser would turn it into
+        # a line feed. A carriage return before a line feed is a line end that an editor wrote.
+        text = _LONE_CR.sub("\n" if self._has_cr_lines else "&#13;", text)
         try:
-            self._parser.Parse(text, last)
-        except expat.ExpatError as error:
-            damage = self.damage(expat.ErrorString(error.code), error.lineno)
+            self._stream.feed(text.encode(), last=last)
+        except XmlError as error:
+            damage = self.damage(cause_of(error), self._stream.line)
         except BadXml as error:
-            damage = self.damage(str(error), self._parser.CurrentLineNumber)
+            damage = self.damage(str(error), self._stream.line)
         items, self._items = self._items, []
         yield from items
         if damage is not None:
             raise damage
 
-    def _refuse_doctype(self, *_: object) -> None:
+    # The parser calls the following methods (XmlTarget).
+
+    def data(self, text: str) -> None:
+        self._text.append(text)
+
+    def close(self) -> None:
+        """Does nothing, but the parser requires this method."""
+
+    def doctype(self, *_: object) -> None:
         raise BadXml("a document type declaration is not allowed in an image")
 
-    def _start(self, tag: str, _: object) -> None:
+    def start(self, tag: str, _: object) -> None:
         self._no_text()
         if not self._open and tag != ROOT:
             raise BadXml(f"the document begins with <{tag}>, not with <{ROOT}>")
@@ -92,9 +104,9 @@ class ImageDocument:
             raise BadXml(f"<{tag}> is more than {DEPTH_MAX} elements deep")
         self._open.append((tag, XmlElement()))
         if self._has_cr_lines:
-            self._start_line = self._parser.CurrentLineNumber
+            self._start_line = self._stream.line
 
-    def _end(self, tag: str) -> None:
+    def end(self, tag: str) -> None:
         _, element = self._open.pop()
         depth = len(self._open)
         if element.children or depth < 2:
@@ -108,12 +120,12 @@ class ImageDocument:
             self._open[-1][1].add(tag, element)
         elif depth == 2:
             section = self._open[1][0]
-            self._items.append(Item(section, tag, element, self._parser.CurrentLineNumber))
+            self._items.append(Item(section, tag, element, self._stream.line))
         elif depth == 1:
-            self._items.append(Item(tag, "", None, self._parser.CurrentLineNumber))
+            self._items.append(Item(tag, "", None, self._stream.line))
 
     def _refuse_line_break(self, tag: str) -> None:
-        if self._parser.CurrentLineNumber != self._start_line:
+        if self._stream.line != self._start_line:
             raise BadXml(
                 f"the line break in <{tag}> is ambiguous, because the lines of this file end with"
                 " carriage returns: write &#13; for a carriage return or &#10; for a line feed"

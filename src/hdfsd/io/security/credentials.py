@@ -15,9 +15,9 @@ from pathlib import Path
 
 from hdfsd.base import uris
 from hdfsd.base.errors import ConfigError
+from hdfsd.base.texts import plain_text
 from hdfsd.config.configuration import Configuration
 from hdfsd.config.protection.ldap import Password
-from hdfsd.config.site_encoding import plain_text
 from hdfsd.io.small_files import read_small
 from hdfsd.security.keystores import jceks
 

@@ -18,6 +18,8 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
+import webencodings
+
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.java_options import origin
 from hdfsd.config.protection.tls import (
@@ -30,7 +32,6 @@ from hdfsd.config.protection.tls import (
     KeyFile,
     ServerTlsSettings,
 )
-from hdfsd.config.site_encoding import plain_text
 from hdfsd.io.security.renewed_stores import CurrentContext, RenewedStores
 from hdfsd.security.keystores import der, jks, pkcs12
 from hdfsd.security.keystores.cipher_suites import allowed
@@ -351,5 +352,5 @@ def _read(store: KeyFile) -> bytes:
             f"{_name(store)}: too large for a key store (limit {STORE_BYTES_MAX} bytes)"
         )
     # PEM is ASCII, but editors add a byte order mark, and bundles have comments in any language.
-    pem = plain_text(content, "ignore").encode("ascii", "ignore")
+    pem: bytes = webencodings.decode(content, "utf-8", "ignore")[0].encode("ascii", "ignore")
     return pem if PEM_MARK in pem else content

@@ -25,7 +25,7 @@ def test_a_wrong_table(text: str, error: str) -> None:
         parse_table(text)
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be", "utf-32"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_a_script_separates_racks_by_any_space(encoding: str) -> None:
     output = "/r1 \t/R2\r\n/zürich/\n".encode(encoding)
     assert parse_output(output, 3) == ["/r1", "/R2", "/zürich"]

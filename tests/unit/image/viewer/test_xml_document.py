@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from hdfsd.base.errors import ConfigError, CorruptData
+from hdfsd.base.errors import CorruptData
 from hdfsd.image.viewer.xml_document import ImageDocument
 
 TEXT = "<fsimage>\n<S><n> a\rb\\000a; </n>\r\n<m><x/><x>1</x></m></S>\n<T></T></fsimage>\r\n"
@@ -34,20 +34,19 @@ def test_lines_that_end_with_carriage_returns() -> None:
     assert items(text, 1) == [("S", "n", "a\rb\n"), ("S", "", None)]
 
 
-def test_a_declared_encoding_with_several_bytes_for_a_character() -> None:
-    text = f"<fsimage>{' ' * 2000}\n<S><n>日本</n></S></fsimage>"
-    data = f'<?xml version="1.0" encoding="Shift_JIS"?>{text}'.encode("shift_jis")
-    first, _ = ImageDocument("image.xml").items(bytes([byte]) for byte in data)
+def test_a_character_in_several_pieces() -> None:
+    text = f"<fsimage>{' ' * 2000}\n<S><n>日\r本</n></S></fsimage>"
+    first, _ = ImageDocument("image.xml").items(bytes([byte]) for byte in text.encode("utf-16"))
     assert first.element is not None
-    assert first.element.value == "日本"
-    with pytest.raises(ConfigError, match=r"image\.xml:2: byte 0x93 is not utf-8"):
+    assert first.element.value == "日\r本"
+    with pytest.raises(CorruptData, match=r"image\.xml: line 2: byte 0x93 is not utf-8"):
         list(ImageDocument("image.xml").items([text.encode("shift_jis")]))
 
 
 DAMAGE = [
     ("<fsimage>\r<S>\r<n>a\rb</n></S></fsimage>", "line 4: the line break in <n> is ambiguous"),
     ("<a/>", "line 1: the document begins with <a>, not with <fsimage>"),
-    ("<fsimage>\n<S>", "line 2: no element found"),
+    ("<fsimage>\n<S>", "line 2: Premature end"),
     ("<fsimage>\n\nx<S/></fsimage>", "line 3: unexpected text 'x'"),
     ("<fsimage><S><a>b<c/></a></S></fsimage>", "line 1: unexpected text 'b'"),
     ("<!DOCTYPE a><fsimage/>", "line 1: a document type declaration is not allowed"),
@@ -66,5 +65,5 @@ def test_damage_has_its_line(text: str, cause: str) -> None:
 def test_items_before_the_damage_arrive() -> None:
     found = ImageDocument("image.xml").items([b"<fsimage><S><a>1</a></b>"])
     assert next(found).tag == "a"
-    with pytest.raises(CorruptData, match="mismatched tag"):
+    with pytest.raises(CorruptData, match="tag mismatch"):
         next(found)

@@ -19,7 +19,7 @@ import os, shutil
 from hdfsd.io.process.code_copy import run_from_copy
 run_from_copy()
 shutil.rmtree(os.environ["HDFSD_CODE_DIR"], ignore_errors=True)
-import hdfsd.io.process.stacks, defusedxml
+import hdfsd.io.process.stacks, webencodings
 """
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 import json
 from typing import Any
+from xml.etree.ElementTree import fromstring
 
 import pytest
-from defusedxml.ElementTree import fromstring
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.config.configuration import Configuration
