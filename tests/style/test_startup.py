@@ -8,7 +8,9 @@ import sys
 
 import pytest
 
-SLOW = frozenset({"numpy", "importlib.metadata", "hdfsd.config.settings.namenode", "rich"})
+SLOW = frozenset(
+    {"numpy", "importlib.metadata", "hdfsd.config.settings.namenode", "rich", "psutil", "urllib3"}
+)
 
 
 @pytest.mark.parametrize("module", ["dfs.shell", "dfsadmin.command", "getconf", "admin.haadmin"])

@@ -16,6 +16,8 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
+import psutil
+
 from hdfsd.base.errors import ConfigError
 from hdfsd.cli.shell_options import ShellOptions
 from hdfsd.cli.site_scripts import added_protections, script_variables
@@ -83,8 +85,8 @@ def _process(pid_file: Path, command: str) -> ProcessId | None:
     if not text.isdigit():
         return None
     try:
-        words = os.fsdecode(Path(f"/proc/{int(text)}/cmdline").read_bytes()).split("\0")
-    except OSError:
+        words = psutil.Process(int(text)).cmdline()
+    except psutil.Error:
         return None
     is_daemon = "--daemon" not in words and (command in words or f"-Dproc_{command}" in words)
     return ProcessId.of(int(text)) if is_daemon else None

@@ -9,7 +9,9 @@ import time
 from collections.abc import Iterator
 from contextlib import suppress
 
-from hdfsd.minicluster.processes import POLL_S, stat_fields
+import psutil
+
+from hdfsd.minicluster.processes import POLL_S
 
 PR_SET_CHILD_SUBREAPER = 36
 KILL_S = 5.0
@@ -33,9 +35,9 @@ def kill_descendants() -> None:
     end = time.monotonic() + KILL_S
     while _has_running_children() and time.monotonic() < end:
         # Nobody else can reap a child, so its pid can't be reused before the signal is sent.
-        for pid in _children():
+        for child in psutil.Process().children():
             with suppress(PermissionError):
-                os.kill(pid, signal.SIGKILL)
+                os.kill(child.pid, signal.SIGKILL)
         time.sleep(POLL_S)
 
 
@@ -46,11 +48,3 @@ def _has_running_children() -> bool:
     except ChildProcessError:
         return False
     return True
-
-
-def _children() -> Iterator[int]:
-    # Not every kernel has /proc/PID/task/TID/children.
-    own = str(os.getpid())
-    for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
-        if stat_fields(pid)[1:2] == [own]:
-            yield pid

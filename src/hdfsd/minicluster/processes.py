@@ -1,4 +1,4 @@
-"""Adapter. The identity and the memory of processes, and free ports (Linux /proc)."""
+"""Adapter. The identity and the memory of processes, and free ports."""
 
 from __future__ import annotations
 
@@ -10,7 +10,8 @@ import time
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import dataclass
-from pathlib import Path
+
+import psutil
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.minicluster.exposure import HOST
@@ -30,14 +31,20 @@ class ProcessId:
 
     pid: int
     started_ticks: int
-    """The start time in clock ticks since boot (field 22 of /proc/PID/stat)."""
+    """The start time in clock ticks since boot, which a change of the time does not move."""
 
     @classmethod
     def of(cls, pid: int) -> ProcessId | None:
         """Returns the identity of a running process, or None if it does not exist or is a
         zombie."""
-        fields = stat_fields(pid)
-        return cls(pid, int(fields[19])) if fields and fields[0] not in ("Z", "X") else None
+        try:
+            process = psutil.Process(pid)
+            if process.status() in (psutil.STATUS_ZOMBIE, psutil.STATUS_DEAD):
+                return None
+            started_s = process.create_time() - psutil.boot_time()
+        except psutil.Error:
+            return None
+        return cls(pid, round(started_s * os.sysconf("SC_CLK_TCK")))
 
     @property
     def is_alive(self) -> bool:
@@ -46,7 +53,10 @@ class ProcessId:
     @property
     def is_stopped(self) -> bool:
         """Whether SIGSTOP has frozen the process."""
-        return stat_fields(self.pid)[:1] == ["T"]
+        try:
+            return psutil.Process(self.pid).status() == psutil.STATUS_STOPPED
+        except psutil.Error:
+            return False
 
     def send(self, number: signal.Signals) -> bool:
         """Sends a signal. Returns False if the process is gone."""
@@ -68,27 +78,13 @@ class ProcessId:
         return True
 
 
-def stat_fields(pid: int) -> list[str]:
-    """Returns the fields of /proc/PID/stat from the state on, or none if the process is gone."""
-    try:
-        text = Path(f"/proc/{pid}/stat").read_text("utf-8", "replace")
-    except OSError:
-        return []
-    # The name in brackets may itself contain spaces and brackets.
-    return text.rpartition(")")[2].split()
-
-
 def pss_kib(pid: int) -> int | None:
     """Returns the proportional set size, in which shared pages count in part for each process; None
     if it can't be read."""
     try:
-        text = Path(f"/proc/{pid}/smaps_rollup").read_text()
-    except OSError:
+        return psutil.Process(pid).memory_full_info().pss // 1024
+    except psutil.Error:
         return None
-    for line in text.splitlines():
-        if line.startswith("Pss:"):
-            return int(line.split()[1])
-    return None
 
 
 def is_free(port: int, host: str = HOST) -> bool:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
-from pathlib import Path
+
+import psutil
 
 from hdfsd.injection.records import Kind
 from hdfsd.minicluster.processes import is_listening
@@ -30,7 +31,7 @@ def end(control: Control, daemon_id: str, number: signal.Signals) -> None:
             signalled.add(entry.process)
             entry.process.send(number)
             entry.process.send(signal.SIGCONT)
-        return entry is None or not Path(f"/proc/{entry.process.pid}").exists()
+        return entry is None or not psutil.pid_exists(entry.process.pid)
 
     control.wait_for(f"the end of {daemon_id}", has_ended)
 

@@ -20,6 +20,8 @@ from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
+import psutil
+
 from hdfsd import __version__
 from hdfsd.base.errors import HdfsdError
 from hdfsd.cli.common.local_files import images_with_txids
@@ -40,7 +42,6 @@ from hdfsd.storage.expected_mounts import is_read_only, missing_mount
 
 K = TypeVar("K")
 T = TypeVar("T")
-MOUNTS = "/proc/self/mounts"
 SMALL_FILE_BYTES_MAX = 1 << 14
 READ_BY_OTHERS = 0o044
 SHARED = "shared edits"
@@ -279,13 +280,12 @@ def _mounts(conf: Configuration) -> Iterator[tuple[str, tuple[str, str]]]:
         if isinstance(service.journal, SharedDirectory):
             wanted.append(service.journal.path)
     try:
-        with open(MOUNTS, encoding="utf-8", errors="replace") as source:
-            rows = [line.split(" ") for line in source]
+        mounts = psutil.disk_partitions(all=True)
     except OSError:
         return
     for path in filter(None, wanted):
-        above = [row for row in rows if f"{path}/".startswith(f"{row[1].rstrip('/')}/")]
+        above = [one for one in mounts if f"{path}/".startswith(f"{one.mountpoint.rstrip('/')}/")]
         if above:
             # If several file systems are mounted on one directory, the last one is visible.
-            row = max(reversed(above), key=lambda row: len(row[1]))
-            yield path, (row[2], row[3])
+            mount = max(reversed(above), key=lambda one: len(one.mountpoint))
+            yield path, (mount.fstype, mount.opts)

@@ -15,10 +15,11 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain
 
+import psutil
+
 from hdfsd.io.child_module import raise_oom_score
 from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.io.process.free_memory import left_in_groups
-from hdfsd.io.process.process_figures import KIB, sizes_in
 from hdfsd.ports.forked_writer import SnapshotFailed, SnapshotLost, WrittenFile
 from hdfsd.storage.parallel_copies import ParallelCopies
 from hdfsd.transfer.threads import ThreadPool, start_thread
@@ -105,7 +106,8 @@ def _measure_while_working(most_bytes: int) -> None:
 
 
 def _anonymous_bytes() -> int:
-    return sizes_in("/proc/self/status")["RssAnon"] * KIB
+    memory = psutil.Process().memory_info()
+    return memory.rss - memory.shared
 
 
 async def _in_child(work: Callable[[], str]) -> str:

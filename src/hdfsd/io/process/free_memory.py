@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path, PurePath
 
-from hdfsd.io.process.process_figures import KIB, sizes_in
+import psutil
 
 _FILES = {
     "": (("memory.max", "memory.high"), "memory.current", ""),
@@ -20,7 +20,7 @@ NO_LIMIT = 1 << 60
 
 def free_bytes(root: Path = Path("/")) -> int:
     """Returns the least of what is left on the machine and in each enclosing control group."""
-    machine = sizes_in(f"{root}/proc/meminfo")["MemAvailable"] * KIB
+    machine = psutil.virtual_memory().available
     return max(0, min([machine, *_left_in_groups(root)]))
 
 

@@ -9,16 +9,17 @@ from __future__ import annotations
 import logging
 import multiprocessing
 import os
+import re
 import signal
 import time
 from collections.abc import Callable
 from multiprocessing.connection import Connection
+from pathlib import Path
 from typing import NamedTuple, TypeVar, cast
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.io.child_module import raise_oom_score
 from hdfsd.io.process.free_memory import free_bytes
-from hdfsd.io.process.process_figures import KIB, sizes_in
 
 WATCH_S = 0.02
 PROGRESS_S = 0.1
@@ -47,14 +48,20 @@ def spare_bytes() -> int:
 
 def own_bytes(pid: int | str = "self") -> int:
     """Returns the memory of a process without its mapped files, which the kernel can drop."""
-    sizes = sizes_in(f"/proc/{pid}/status")
-    return (sizes.get("RssAnon", 0) + sizes.get("VmSwap", 0)) * KIB
+    sizes = _sizes_of(pid)
+    return sizes.get("RssAnon", 0) + sizes.get("VmSwap", 0)
 
 
 def peak_bytes() -> int:
     """Returns the highest value that `own_bytes` has had in this process."""
-    sizes = sizes_in("/proc/self/status")
-    return max(own_bytes(), (sizes["VmHWM"] - sizes["RssFile"]) * KIB)
+    sizes = _sizes_of("self")
+    return max(own_bytes(), sizes["VmHWM"] - sizes["RssFile"])
+
+
+def _sizes_of(pid: int | str) -> dict[str, int]:
+    """Returns a process's sizes in bytes. psutil lacks the peak, and walks all pages for swap."""
+    status = Path(f"/proc/{pid}/status").read_text("latin-1")
+    return {name: int(kib) * 1024 for name, kib in re.findall(r"(\w+):\s+(\d+) kB", status)}
 
 
 def run_limited(work: Callable[[Progress], T], limit_bytes: int, progress: Progress) -> T:

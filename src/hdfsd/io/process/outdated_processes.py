@@ -7,10 +7,8 @@ import sys
 import time
 from collections.abc import Collection, Iterator
 from contextlib import suppress
-from pathlib import Path
 
-START_FIELD = 19
-"""The position of the start time in /proc/PID/stat, counted after the name of the process."""
+import psutil
 
 
 def outdated_processes(commands: Collection[str]) -> Iterator[str]:
@@ -19,15 +17,16 @@ def outdated_processes(commands: Collection[str]) -> Iterator[str]:
     # Installers keep a file's modification time, so only its ctime shows the installation.
     installed_s = os.stat(__file__).st_ctime
     boot_s = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME)
-    for process in Path("/proc").glob("[0-9]*"):
-        with suppress(OSError, IndexError):  # The process may end meanwhile.
-            ticks = int((process / "stat").read_bytes().rpartition(b")")[2].split()[START_FIELD])
-            if boot_s + (ticks + 1) / os.sysconf("SC_CLK_TCK") >= installed_s:
+    for process in psutil.process_iter():
+        with suppress(psutil.Error, IndexError, ValueError):  # The process may end meanwhile.
+            # psutil rounds the time of the boot to seconds, and that of the start to ticks.
+            started_s = boot_s + process.create_time() - psutil.boot_time()
+            if started_s + 1 / os.sysconf("SC_CLK_TCK") >= installed_s:
                 continue
-            python, *words = os.fsdecode((process / "cmdline").read_bytes()).split("\0")
+            python, *words = process.cmdline()
             is_ours = os.path.dirname(python) == os.path.dirname(sys.executable)
             if is_ours and (command := _command(words)) in commands:
-                yield f"{command} (pid {process.name})"
+                yield f"{command} (pid {process.pid})"
 
 
 def _command(words: list[str]) -> str:

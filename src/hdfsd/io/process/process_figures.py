@@ -1,4 +1,4 @@
-"""Adapter. Figures of this process from Linux's /proc, for monitoring (ports.process_figures)."""
+"""Adapter. Figures of this process, for monitoring (ports.process_figures)."""
 
 from __future__ import annotations
 
@@ -13,10 +13,11 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+import psutil
+
 from hdfsd.io.renewals import health_of_services
 from hdfsd.ports.process_figures import Collections, ProcessFigures
 
-KIB = 1024
 GENERATIONS = 3
 _CGROUP_LIMIT = Path("/sys/fs/cgroup/memory.max")
 _FILES = "/proc/self/fd"
@@ -44,17 +45,18 @@ class RealProcess:
             self._collected_ns[info["generation"]] += time.monotonic_ns() - self._began_ns
 
     def figures(self) -> ProcessFigures:
-        own, machine = sizes_in("/proc/self/status"), sizes_in("/proc/meminfo")
+        process = psutil.Process()
+        own, machine, swap = process.memory_info(), psutil.virtual_memory(), psutil.swap_memory()
         system = os.uname()
         return ProcessFigures(
             pid=os.getpid(),
             host_name=self._host_name,
             started_wall_ms=self._started_wall_ms,
             uptime_ms=_age_ms(),
-            resident=own["VmRSS"] * KIB,
-            memory_limit=_memory_limit(machine["MemTotal"] * KIB),
-            virtual=own["VmSize"] * KIB,
-            threads=own["Threads"],
+            resident=own.rss,
+            memory_limit=_memory_limit(machine.total),
+            virtual=own.vms,
+            threads=process.num_threads(),
             open_files=_open_files(),
             open_files_max=resource.getrlimit(resource.RLIMIT_NOFILE)[0],
             cpu_ns=time.process_time_ns(),
@@ -62,10 +64,10 @@ class RealProcess:
                 Collections(stats["collections"], spent_ns // 1_000_000)
                 for stats, spent_ns in zip(gc.get_stats(), self._collected_ns, strict=True)
             ],
-            machine_memory=machine["MemTotal"] * KIB,
-            machine_available=machine["MemAvailable"] * KIB,
-            machine_swap=machine["SwapTotal"] * KIB,
-            machine_swap_free=machine["SwapFree"] * KIB,
+            machine_memory=machine.total,
+            machine_available=machine.available,
+            machine_swap=swap.total,
+            machine_swap_free=swap.free,
             load_average=os.getloadavg()[0],
             processors=os.cpu_count() or 1,
             system=system.sysname,
@@ -75,17 +77,6 @@ class RealProcess:
             architecture=system.machine,
             python=f"{platform.python_implementation()} {platform.python_version()}",
         )
-
-
-def sizes_in(path: str) -> dict[str, int]:
-    """Parses the lines of a /proc file whose value is a number, such as `VmRSS:  1234 kB`."""
-    found = {}
-    for line in Path(path).read_text("latin-1").splitlines():
-        name, _, value = line.partition(":")
-        number = value.split()[:1]
-        if number and number[0].isdigit():
-            found[name] = int(number[0])
-    return found
 
 
 def _memory_limit(machine: int) -> int:
@@ -105,6 +96,5 @@ def _open_files() -> int:
 
 def _age_ms() -> int:
     """Returns how long this process has been running."""
-    fields = Path("/proc/self/stat").read_text("latin-1").rpartition(") ")[2].split()
-    began_s = int(fields[19]) / os.sysconf("SC_CLK_TCK")
+    began_s = psutil.Process().create_time() - psutil.boot_time()
     return max(0, int((time.clock_gettime(time.CLOCK_BOOTTIME) - began_s) * 1000))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import psutil
 import pytest
 
 from hdfsd.io.process.free_memory import free_bytes
@@ -21,9 +22,18 @@ FIRST = {"limit_in_bytes": "900", "usage_in_bytes": "700", "stat": "total_inacti
         ("4:memory:/docker/1", "memory", FIRST, 230),
     ],
 )
-def test_limits(tmp_path: Path, line: str, group: str, values: dict[str, str], free: int) -> None:
+def test_limits(
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    line: str,
+    group: str,
+    values: dict[str, str],
+    free: int,
+) -> None:
     files = {f"sys/fs/cgroup/{group}/memory.{name}": text for name, text in values.items()}
-    files |= {"proc/meminfo": "MemAvailable: 4 kB", "proc/self/cgroup": line}
+    files |= {"proc/self/cgroup": line}
+    machine = psutil.virtual_memory()._replace(available=4096)
+    monkeypatch.setattr(psutil, "virtual_memory", lambda: machine)
     for name, text in files.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(f"{text}\n")
