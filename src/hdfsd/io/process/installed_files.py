@@ -1,23 +1,17 @@
-"""Adapter. Lists the installed files of hdfsd and of all distributions that it requires.
-
-This module reads METADATA and RECORD itself, because `importlib.metadata` would add its time and
-memory to every daemon.
-"""
+"""Adapter. Lists the installed files of hdfsd and of all distributions that it requires."""
 
 from __future__ import annotations
 
-import csv
 import os
 import re
-import sys
 from collections.abc import Iterator
 from contextlib import suppress
-from pathlib import Path
+from importlib import metadata
 from typing import NamedTuple
 
 import hdfsd
 
-_REQUIREMENT = re.compile(r"^Requires-Dist: *([\w.-]+)(?:.*\bextra *== *['\"]([\w.-]+))?", re.M)
+_REQUIREMENT = re.compile(r"([\w.-]+)(?:.*\bextra *== *['\"]([\w.-]+))?")
 _UNUSED = re.compile(r"^\.\.|^/|__pycache__/|/tests/|\.(?:pyi|pyx|pxd|c|h|a)$")
 """The pattern of scripts, cached bytecode, and files that serve only builds and tests."""
 
@@ -51,27 +45,18 @@ def _own_files() -> Iterator[tuple[str, str]]:
 
 
 def _recorded_files(extra: str) -> Iterator[tuple[str, str]]:
-    unvisited, wanted = _distributions(), ["hdfsd"]
+    wanted = ["hdfsd"]
     for name in wanted:
-        if (info := unvisited.pop(_normalized(name), None)) is None:
+        try:
+            distribution = metadata.distribution(name)
+        except metadata.PackageNotFoundError:  # Only other platforms need it.
             continue
-        with suppress(FileNotFoundError):  # A system's own packages may have no RECORD.
-            required = _REQUIREMENT.findall((info / "METADATA").read_text("utf-8", "replace"))
-            wanted += [other for other, its_extra in required if its_extra in ("", extra)]
-            if name != "hdfsd":
-                root, lines = str(info.parent), (info / "RECORD").read_text("utf-8").splitlines()
-                yield from ((row[0], root) for row in csv.reader(lines) if row)
-
-
-def _distributions() -> dict[str, Path]:
-    """Returns the directory with the metadata of each installed distribution."""
-    found: dict[str, Path] = {}
-    for root in map(os.path.abspath, sys.path):
-        with suppress(OSError):
-            for name in os.listdir(root):
-                if name.endswith(".dist-info"):
-                    found.setdefault(_normalized(name.partition("-")[0]), Path(root, name))
-    return found
+        for found in filter(None, map(_REQUIREMENT.match, distribution.requires or ())):
+            if found[2] in (None, extra) and _normalized(found[1]) not in wanted:
+                wanted.append(_normalized(found[1]))
+        if name != "hdfsd":
+            root = os.path.abspath(str(distribution.locate_file("")))
+            yield from ((str(file), root) for file in distribution.files or ())
 
 
 def _normalized(name: str) -> str:
