@@ -6,13 +6,16 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
+from typing import TYPE_CHECKING
 
 from hdfsd.base.units import human_size
+
+if TYPE_CHECKING:
+    from rich.live import Live
 
 FIRST_S = 2.0
 """The time after which a copy first shows its progress."""
 INTERVAL_S = 0.5
-CLEAR = "\r\x1b[K"
 
 
 class CopyProgress:
@@ -23,7 +26,7 @@ class CopyProgress:
         self._start_s = clock_s()
         self._next_s = self._start_s + FIRST_S
         self._files = self._bytes = 0
-        self._shown = False
+        self._line: Live | None = None
         self._enabled = sys.stderr.isatty()
         self._lock = threading.Lock()
 
@@ -41,18 +44,34 @@ class CopyProgress:
             now_s = self._clock_s()
             if self._enabled and now_s >= self._next_s:
                 self._next_s = now_s + INTERVAL_S
-                self._shown = True
-                seconds = now_s - self._start_s
-                sys.stderr.write(CLEAR + progress_text(self._files, self._bytes, seconds))
-                sys.stderr.flush()
+                self._line = self._line or _started_line()
+                text = progress_text(self._files, self._bytes, now_s - self._start_s)
+                self._line.update(text, refresh=True)
 
     def clear(self) -> None:
         """Removes the line, before other output and at the end."""
         with self._lock:
-            if self._shown:
-                self._shown = False
-                sys.stderr.write(CLEAR)
-                sys.stderr.flush()
+            if self._line is not None:
+                self._line.stop()
+                self._line = None
+
+
+def _started_line() -> Live:
+    # Most copies end before they show a line, and loading rich would delay their start.
+    from rich.console import Console
+    from rich.live import Live
+
+    console = Console(stderr=True, highlight=False)
+    line = Live(
+        console=console,
+        auto_refresh=False,
+        transient=True,
+        redirect_stdout=False,
+        redirect_stderr=False,
+    )
+    line.start()
+    console.show_cursor()  # A killed command must not leave the terminal without a cursor.
+    return line
 
 
 def progress_text(files: int, size: int, seconds: float) -> str:

@@ -7,22 +7,26 @@ from collections.abc import Iterator
 
 import pytest
 
-from hdfsd.cli.dfs.copy_progress import CLEAR, CopyProgress, progress_text
+from hdfsd.cli.dfs.copy_progress import CopyProgress, progress_text
+
+ERASE = "\x1b[2K"
 
 
 def test_a_terminal_shows_long_copies(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
+    monkeypatch.setenv("TERM", "xterm")
     times = iter([0.0, 1.0, 2.0, 2.1, 2.2, 4.0, 4.1])
     progress = CopyProgress(lambda: next(times))
     assert list(progress.counted(iter([bytes(1024)]))) == [bytes(1024)]
-    assert capsys.readouterr().err == f"{CLEAR}1 files, 1 K, 512/s"
+    assert capsys.readouterr().err.endswith("1 files, 1 K, 512/s")
     assert list(progress.counted(iter([b"", b""]))) == [b"", b""]
-    assert capsys.readouterr().err == f"{CLEAR}2 files, 1 K, 256/s"
+    assert capsys.readouterr().err.endswith(f"{ERASE}2 files, 1 K, 256/s")
     progress.clear()
+    assert capsys.readouterr().err.endswith(ERASE)
     progress.clear()
-    assert capsys.readouterr().err == CLEAR
+    assert capsys.readouterr().err == ""
 
 
 def test_a_pipe_gets_nothing(capsys: pytest.CaptureFixture[str]) -> None:
