@@ -139,7 +139,7 @@ def test_a_coder_other_than_the_expected_one_is_refused() -> None:
         require_isal(without.pid, expected=False)
         with pytest.raises(RuntimeError, match="has not loaded ISA-L"):
             require_isal(without.pid)
-    if kernels.chosen()[0] != "numpy":
+    if not isinstance(kernels.chosen(), kernels.NumpyKernel):
         with pytest.raises(RuntimeError, match="has loaded ISA-L"):
             require_isal(os.getpid(), expected=False)
 

@@ -39,7 +39,7 @@ def decode(layout: Layout, units: Mapping[int, Bytes], wanted: Sequence[int]) ->
         return [bytearray(length) for _ in wanted]
     if len(used) < len(inputs):
         matrix = tuple(bytes(row[at] for at in used) for row in matrix)
-    return kernels.chosen()[1].multiply(matrix, [_padded(inputs[at], length) for at in used])
+    return kernels.chosen().multiply(matrix, [_padded(inputs[at], length) for at in used])
 
 
 def verify(layout: Layout, units: Mapping[int, Bytes], decoded: Mapping[int, Bytes]) -> None:

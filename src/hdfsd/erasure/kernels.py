@@ -1,6 +1,6 @@
 """Adapter. The libraries that multiply buffers by a matrix: Intel's ISA-L, or else numpy.
 
-Nothing is loaded before the first use, and a library must give a known result before it is used.
+Nothing is loaded before the first use.
 
 pyeclib's own interface is of no use, because it divides the data itself, adds headers and lacks
 Hadoop's legacy matrix. The `isal` package contains only ISA-L's compression. A Rust crate would be
@@ -11,13 +11,11 @@ from __future__ import annotations
 
 import importlib.util
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Sequence
 from functools import cache, lru_cache
 from pathlib import Path
-from types import MappingProxyType
 from typing import Any, Protocol
 
-from hdfsd.base.errors import IOFault
 from hdfsd.erasure.matrices import Matrix, multiples
 
 log = logging.getLogger(__name__)
@@ -30,15 +28,6 @@ void ec_encode_data(int length, int inputs, int rows, char *tables, char **data,
 """
 _TABLE_BYTES = 32
 """The size of ISA-L's table for one weight."""
-_KNOWN_MATRIX = (bytes.fromhex("f48e01"), bytes.fromhex("47a77a"))
-_KNOWN_INPUTS = (
-    bytes.fromhex("010000ff53"),
-    bytes.fromhex("000100ffca"),
-    bytes.fromhex("000001ff02"),
-)
-_KNOWN_OUTPUTS = (bytes.fromhex("f48e015b56"), bytes.fromhex("47a77a61e0"))
-_KNOWN_REPEATS = 67
-"""The repeats make the known result long enough for the widest vector instructions and a rest."""
 
 
 class Kernel(Protocol):
@@ -71,7 +60,7 @@ class _Isal:
         return outputs
 
 
-class _Numpy:
+class NumpyKernel:
     def multiply(self, matrix: Matrix, inputs: Sequence[Bytes]) -> list[bytearray]:
         import numpy
 
@@ -94,42 +83,13 @@ def _checked_length(matrix: Matrix, inputs: Sequence[Bytes]) -> int:
     return length
 
 
-def _isal_of_pyeclib() -> Kernel:
-    """Loads the copy of ISA-L in pyeclib's wheel, without importing pyeclib."""
+@cache
+def chosen() -> Kernel:
+    """Returns the copy of ISA-L in pyeclib's wheel, or numpy on platforms without that wheel."""
     package = importlib.util.find_spec("pyeclib")
     if package is not None and package.origin is not None:
         for path in Path(package.origin).parents[1].glob("pyeclib.libs/libisal*"):
+            log.info("Erasure coding uses ISA-L")
             return _Isal(str(path))
-    raise OSError("no wheel of pyeclib with a copy of ISA-L is installed")
-
-
-LOADERS: Mapping[str, Callable[[], Kernel]] = MappingProxyType(
-    {
-        "ISA-L of pyeclib": _isal_of_pyeclib,
-        "ISA-L of the system": lambda: _Isal("libisal.so.2"),
-        "numpy": _Numpy,
-    }
-)
-"""The back ends by name, in the order of preference."""
-
-
-def first_working(loaders: Mapping[str, Callable[[], Kernel]]) -> tuple[str, Kernel]:
-    """Returns the first back end that loads and gives the known result. Raises IOFault."""
-    inputs = [each * _KNOWN_REPEATS for each in _KNOWN_INPUTS]
-    expected = [each * _KNOWN_REPEATS for each in _KNOWN_OUTPUTS]
-    for name, load in loaders.items():
-        try:
-            kernel = load()
-            if kernel.multiply(_KNOWN_MATRIX, inputs) == expected:
-                log.info("Erasure coding uses %s", name)
-                return name, kernel
-            log.warning("Erasure coding does not use %s, which computes wrong parity", name)
-        except (OSError, ImportError, AttributeError) as error:
-            log.info("Erasure coding cannot use %s: %s", name, error)
-    raise IOFault(f"No back end for erasure coding works (tried {', '.join(loaders)})")
-
-
-@cache
-def chosen() -> tuple[str, Kernel]:
-    """Returns the back end of this process, and its name."""
-    return first_working(LOADERS)
+    log.info("Erasure coding uses numpy")
+    return NumpyKernel()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import random
-from functools import cache, reduce
+from functools import reduce
 from itertools import combinations
 from operator import xor
 
@@ -13,24 +13,14 @@ from hdfsd.erasure import kernels
 from hdfsd.erasure.coder import UnitsDisagree, decode, encode, verify
 from hdfsd.erasure.layout import BUILT_IN, Layout
 from hdfsd.erasure.matrices import parity_rows, product
-from tests.conftest import missing
 
 LAYOUTS = [*BUILT_IN.values(), Layout("rs-legacy", 3, 10, 1024), Layout("rs", 1, 1, 1024)]
 each_layout = pytest.mark.parametrize("layout", LAYOUTS, ids=lambda layout: layout.name)
 
 
-@cache
-def load(name: str) -> tuple[str, kernels.Kernel]:
-    try:
-        kernels.LOADERS[name]()
-    except OSError as error:
-        missing(str(error))
-    return kernels.first_working({name: kernels.LOADERS[name]})
-
-
-@pytest.fixture(autouse=True, params=kernels.LOADERS)
+@pytest.fixture(autouse=True, params=[kernels.chosen, kernels.NumpyKernel])
 def back_end(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    loaded = load(request.param)
+    loaded = request.param()
     monkeypatch.setattr(kernels, "chosen", lambda: loaded)
 
 
@@ -89,4 +79,4 @@ def test_short_and_absent_cells_count_as_zeros() -> None:
 
 def test_inputs_of_different_lengths_never_reach_the_library() -> None:
     with pytest.raises(ValueError, match="same length"):
-        kernels.chosen()[1].multiply((b"\1\2",), [bytes(64), bytes(63)])
+        kernels.chosen().multiply((b"\1\2",), [bytes(64), bytes(63)])
