@@ -12,8 +12,6 @@ import secrets
 import ssl
 from base64 import b64decode
 from collections.abc import Sequence
-from contextlib import suppress
-from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -182,17 +180,8 @@ def _trusted(store: KeyFile) -> str | bytes:
     content = _read(store)
     if PEM_MARK in content:
         return content.decode("ascii")
-    if content.startswith(jks.MAGICS):
-        found = _java_store(store, content, store.password)
-        certificates = [*found.certificates, *(entry.chain[0] for entry in found.keys)]
-    elif (known := _known_pkcs12(store, content)) is not None:
-        certificates = list(known.certificates)
-    else:
-        from cryptography.hazmat.primitives.serialization import Encoding
-
-        opened = _pkcs12(store, content)
-        entries = [*opened.additional_certs, *filter(None, [opened.cert])]
-        certificates = [entry.certificate.public_bytes(Encoding.DER) for entry in entries]
+    found = _opened(store, content)
+    certificates = dict.fromkeys([*found.certificates, *(entry.chain[0] for entry in found.keys)])
     if not certificates:
         raise ConfigError(
             f"{_name(store)}: it has no certificates: add those that sign the peers' certificates"
@@ -227,37 +216,25 @@ def _load_own(context: ssl.SSLContext, store: KeyFile) -> bytes:
 
 def _key_and_chain(store: KeyFile, content: bytes) -> tuple[Any, list[bytes]]:
     """Returns the private key of a store that `keytool` wrote, and its certificates in DER form."""
-    from cryptography.hazmat.primitives.serialization import Encoding, load_der_private_key
+    from cryptography.hazmat.primitives.serialization import load_der_private_key
 
-    is_java = content.startswith(jks.MAGICS)
-    found = (
-        _java_store(store, content, store.password) if is_java else _known_pkcs12(store, content)
-    )
-    if found is not None and (is_java or found.keys):
-        entries = found.keys
-        # Prefer a key that is still valid: an expired key may have been left in the store.
-        entry = next(
-            (e for e in entries if _is_valid(store, e.chain[0])), next(iter(entries), None)
-        )
-        if entry is None:
-            raise ConfigError(f"{_name(store)}: it has no private key")
-        try:
-            key = (jks if is_java else pkcs12).private_key(
-                entry, store.key_password or store.password
-            )
-            return load_der_private_key(key, None), list(entry.chain)
-        except ValueError as error:
-            # keytool ignores a key's own password in PKCS12, so the store's is tried next.
-            if is_java:
-                hint = f"check {store.key}.keypassword"
-                raise ConfigError(f"{_name(store)}: {error}: {hint}") from error
-            if store.key_password:
-                return _key_and_chain(replace(store, key_password=""), content)
-    opened = _pkcs12(store, content)
-    if opened.key is None or opened.cert is None:
+    entries = _opened(store, content).keys
+    if not entries:
         raise ConfigError(f"{_name(store)}: it has no private key with its certificate")
-    chain = [opened.cert, *opened.additional_certs]
-    return opened.key, [entry.certificate.public_bytes(Encoding.DER) for entry in chain]
+    # Prefer a key that is still valid: an expired key may have been left in the store.
+    entry = next((one for one in entries if _is_valid(store, one.chain[0])), entries[0])
+    if content.startswith(jks.MAGICS):
+        unseal, passwords = jks.private_key, [store.key_password or store.password]
+    else:
+        # keytool ignores a key's own password in PKCS12, so the store's is tried next.
+        unseal = pkcs12.private_key
+        passwords = [*filter(None, [store.key_password]), *pkcs12.forms_of(store.password)]
+    for password in passwords:
+        try:
+            return load_der_private_key(unseal(entry, password), None), list(entry.chain)
+        except ValueError as error:
+            failure = error
+    raise ConfigError(f"{_name(store)}: {failure}: check {store.key}.keypassword") from failure
 
 
 def _pem_of(key: Any, chain: Sequence[bytes]) -> tuple[bytes, str]:
@@ -276,32 +253,15 @@ def _pem_of(key: Any, chain: Sequence[bytes]) -> tuple[bytes, str]:
     return b"".join(parts), password
 
 
-def _java_store(store: KeyFile, content: bytes, password: str) -> jks.Content:
+def _opened(store: KeyFile, content: bytes) -> jks.Content:
+    is_java = content.startswith(jks.MAGICS)
+    if not is_java and not content.startswith(DER_SEQUENCE):
+        raise ConfigError(f"{_name(store)}: its format is neither PEM, PKCS12 nor JKS")
+    content_of = jks.content_of if is_java else pkcs12.content_of
     try:
-        return jks.content_of(content, password)
+        return content_of(content, store.password)
     except BadStore as error:
         raise ConfigError(f"{_name(store)}: {error}: check {_password_key(store)}") from error
-
-
-def _known_pkcs12(store: KeyFile, content: bytes) -> jks.Content | None:
-    """Returns None for a store that `_pkcs12` must read, or explain: one with a rare encoding or
-    encryption, a damaged one, or one with another password."""
-    with suppress(BadStore):
-        return pkcs12.content_of(content, store.password)
-    return None
-
-
-def _pkcs12(store: KeyFile, content: bytes) -> Any:
-    if not content.startswith(DER_SEQUENCE):
-        raise ConfigError(f"{_name(store)}: its format is neither PEM, PKCS12 nor JKS")
-    from cryptography.hazmat.primitives.serialization.pkcs12 import load_pkcs12
-
-    try:
-        return load_pkcs12(content, store.password.encode())
-    except ValueError as error:
-        raise ConfigError(
-            f"{_name(store)}: can't be opened as PKCS12: {error}: check {_password_key(store)}"
-        ) from error
 
 
 def _check_validity(store: KeyFile, certificate: bytes) -> None:

@@ -12,13 +12,14 @@ from typing import NamedTuple
 from hdfsd.security.keystores.jceks import BadStore
 
 _VERSION_TAG, _UTC_TIME = 0xA0, 0x17
+_CONSTRUCTED, _OPEN_LENGTH, _END = 0x20, 0x80, b"\0\0"
 
 
 def parts(data: bytes) -> list[bytes]:
     """Splits data into consecutive values. Raises BadStore, like the other functions."""
     found, start = [], 0
     while start < len(data):
-        end = _span(data, start)[1]
+        end = _span(data, start)[2]
         found.append(data[start:end])
         start = end
     return found
@@ -26,8 +27,13 @@ def parts(data: bytes) -> list[bytes]:
 
 def value(encoded: bytes) -> bytes:
     """Returns the content of one value."""
-    begin, end = _span(encoded, 0)
+    begin, end, _ = _span(encoded, 0)
     return encoded[begin:end]
+
+
+def octets(encoded: bytes) -> bytes:
+    """Returns the content of an octet string, which BER may divide into parts."""
+    return b"".join(map(octets, members(encoded))) if encoded[0] & _CONSTRUCTED else value(encoded)
 
 
 def members(encoded: bytes) -> list[bytes]:
@@ -35,15 +41,21 @@ def members(encoded: bytes) -> list[bytes]:
     return parts(value(encoded))
 
 
-def _span(data: bytes, start: int) -> tuple[int, int]:
-    """Returns where the content of the value at `start` begins and ends."""
+def _span(data: bytes, start: int) -> tuple[int, int, int]:
+    """Returns where the content of the value at `start` begins and ends, and where the next value
+    begins."""
     begin, length = start + 2, int.from_bytes(data[start + 1 : start + 2], "big")
+    if length == _OPEN_LENGTH:  # Bouncy Castle and NSS write this form of BER.
+        end = begin
+        while not data.startswith(_END, end):
+            end = _span(data, end)[2]
+        return begin, end, end + len(_END)
     if length & 0x80:
         begin += length & 0x7F
         length = int.from_bytes(data[start + 2 : begin], "big")
     if begin + length > len(data):
         raise BadStore("a key or certificate in it is incomplete")
-    return begin, begin + length
+    return begin, begin + length, begin + length
 
 
 class Certificate(NamedTuple):

@@ -18,18 +18,27 @@ from hdfsd.security.keystores.jks import Content, KeyEntry
 # Object ids are written as their DER content, in hexadecimal.
 _RSA, _NIST = "2a864886f70d", "608648016503"
 _PLAIN_DATA = f"{_RSA}010701"
-_SEALED_KEY, _CERTIFICATE = f"{_RSA}010c0a0102", f"{_RSA}010c0a0103"
+_PLAIN_KEY, _SEALED_KEY, _CERTIFICATE = (
+    f"{_RSA}010c0a0101",
+    f"{_RSA}010c0a0102",
+    f"{_RSA}010c0a0103",
+)
 _ALIAS, _KEY_ID = f"{_RSA}010914", f"{_RSA}010915"
 _PBES2, _TRIPLE_DES, _RC2_40 = f"{_RSA}01050d", f"{_RSA}010c0103", f"{_RSA}010c0106"
 _AES_KEY_BYTES = {f"{_NIST}040102": 16, f"{_NIST}040116": 24, f"{_NIST}04012a": 32}
 _DIGESTS = {
     **dict.fromkeys(("2b0e03021a", f"{_RSA}0207"), "sha1"),
     **dict.fromkeys((f"{_NIST}040201", f"{_RSA}0209"), "sha256"),
+    **dict.fromkeys((f"{_NIST}040204", f"{_RSA}0208"), "sha224"),
+    **dict.fromkeys((f"{_NIST}040202", f"{_RSA}020a"), "sha384"),
     **dict.fromkeys((f"{_NIST}040203", f"{_RSA}020b"), "sha512"),
 }
 """The hash function of each digest and of each HMAC."""
 _FOR_KEY, _FOR_IV, _FOR_MAC = 1, 2, 3
-_SEQUENCE = 0x30
+_INTEGER, _SEQUENCE = 0x02, 0x30
+NO_PASSWORD = "\0"
+"""The second form of an empty password, which adds no terminator to a derived key. Windows and
+OpenSSL's library write it."""
 
 
 class _Bag(NamedTuple):
@@ -44,38 +53,51 @@ def content_of(store: bytes, password: str) -> Content:
     """Parses a store; its `certificates` are all that it has. Raises BadStore."""
     try:
         _, wrapper, *seal = der.members(store)
-        safes = der.value(der.value(der.members(wrapper)[1]))
+        safes = der.octets(der.value(der.members(wrapper)[1]))
         if seal:
-            _check(safes, seal[0], password)
+            password = _proven(safes, seal[0], password)
         bags = [bag for safe in der.members(safes) for bag in _bags(safe, password)]
         certificates = [
-            bag._replace(content=der.value(der.value(der.members(bag.content)[1])))
+            bag._replace(content=der.octets(der.value(der.members(bag.content)[1])))
             for bag in bags
             if bag.kind == _CERTIFICATE
         ]
-        keys = [_entry(bag, certificates) for bag in bags if bag.kind == _SEALED_KEY]
-    except (LookupError, ValueError) as error:
-        raise BadStore(f"it can't be read as PKCS12: {error}") from None
+        keys = [_entry(bag, certificates) for bag in bags if bag.kind in (_PLAIN_KEY, _SEALED_KEY)]
+    except KeyError as error:
+        raise BadStore(
+            f"it can't be opened as PKCS12: algorithm {error} is unknown; export it again with AES"
+        ) from None
+    except (IndexError, ValueError, RecursionError) as error:
+        raise BadStore(f"it can't be opened as PKCS12: {error}") from None
     return Content(tuple(k for k in keys if k.chain), tuple(bag.content for bag in certificates))
+
+
+def forms_of(password: str) -> tuple[str, ...]:
+    return (password,) if password else ("", NO_PASSWORD)
 
 
 def private_key(entry: KeyEntry, password: str) -> bytes:
     """Returns the private key in PKCS #8 form. Raises BadStore."""
     try:
+        if der.value(entry.sealed)[0] == _INTEGER:  # A plain key begins with its version.
+            return entry.sealed
         algorithm, sealed = der.members(entry.sealed)
-        return _decrypted(algorithm, der.value(sealed), password)
+        return _decrypted(algorithm, der.octets(sealed), password)
     except (LookupError, ValueError):
         raise BadStore("the private key can't be opened with this password") from None
 
 
 def _entry(key: _Bag, certificates: Sequence[_Bag]) -> KeyEntry:
-    """Finds a key's certificate by its id, or else by its alias, and then each one's issuer."""
-    chain = [
+    """Finds a key's certificate by its id, or else by its alias, and then each one's issuer. A
+    key without both belongs to the first certificate."""
+    named = [
         bag.content
         for name in (_KEY_ID, _ALIAS)
         for bag in certificates
         if name in key.attributes and bag.attributes.get(name) == key.attributes[name]
-    ][:1]
+    ]
+    is_named = _KEY_ID in key.attributes or _ALIAS in key.attributes
+    chain = (named if is_named else [bag.content for bag in certificates])[:1]
     by_subject = {der.certificate(bag.content).subject: bag.content for bag in certificates[::-1]}
     while chain and (last := der.certificate(chain[-1])).issuer != last.subject:
         issuer = by_subject.pop(last.issuer, None)
@@ -89,10 +111,10 @@ def _entry(key: _Bag, certificates: Sequence[_Bag]) -> KeyEntry:
 def _bags(safe: bytes, password: str) -> Iterator[_Bag]:
     kind, wrapped = der.members(safe)
     if _oid(kind) == _PLAIN_DATA:
-        listed = der.value(der.value(wrapped))
+        listed = der.octets(der.value(wrapped))
     else:
         _, algorithm, sealed = der.members(der.members(der.value(wrapped))[1])
-        listed = _decrypted(algorithm, der.value(sealed), password)
+        listed = _decrypted(algorithm, der.octets(sealed), password)
     for bag in der.members(listed):
         kind, content, *more = der.members(bag)
         pairs = map(der.members, der.members(more[0]) if more else ())
@@ -100,14 +122,17 @@ def _bags(safe: bytes, password: str) -> Iterator[_Bag]:
         yield _Bag(_oid(kind), der.value(content), attributes)
 
 
-def _check(safes: bytes, seal: bytes, password: str) -> None:
+def _proven(safes: bytes, seal: bytes, password: str) -> str:
+    """Returns the form of the password with which the store was sealed."""
     digest_info, salt, *count = der.members(seal)
     algorithm, expected = der.members(digest_info)
     digest, rounds = _DIGESTS[_oid(der.members(algorithm)[0])], _rounds(count[0]) if count else 1
     size = hashlib.new(digest).digest_size
-    key = _derived(digest, password, der.value(salt), rounds, _FOR_MAC, size)
-    if not hmac.compare_digest(hmac.digest(key, safes, digest), der.value(expected)):
-        raise BadStore("the password is wrong")
+    for form in forms_of(password):
+        key = _derived(digest, form, der.value(salt), rounds, _FOR_MAC, size)
+        if hmac.compare_digest(hmac.digest(key, safes, digest), der.value(expected)):
+            return form
+    raise BadStore("the password is wrong")
 
 
 def _decrypted(algorithm: bytes, sealed: bytes, password: str) -> bytes:
@@ -121,7 +146,8 @@ def _decrypted(algorithm: bytes, sealed: bytes, password: str) -> bytes:
         has_digest = more and more[-1][0] == _SEQUENCE
         digest = _DIGESTS[_oid(der.members(more[-1])[0])] if has_digest else "sha1"
         size = _AES_KEY_BYTES[_oid(cipher)]
-        key = hashlib.pbkdf2_hmac(digest, password.encode(), der.value(salt), _rounds(count), size)
+        secret = password.removesuffix(NO_PASSWORD).encode()
+        key = hashlib.pbkdf2_hmac(digest, secret, der.value(salt), _rounds(count), size)
         padded = Cipher(algorithms.AES(key), modes.CBC(der.value(iv))).decryptor().update(sealed)
     else:
         salt, count = der.members(parameters)
@@ -150,7 +176,7 @@ def _derived(
     def filled(data: bytes, blocks: int) -> bytes:
         return (data * width)[: blocks * width]
 
-    inputs = (salt, f"{password}\0".encode("utf-16-be"))
+    inputs = (salt, b"" if password == NO_PASSWORD else f"{password}\0".encode("utf-16-be"))
     state, found = b"".join(filled(one, -(-len(one) // width)) for one in inputs), b""
     while len(found) < size:
         piece = bytes([purpose]) * width + state

@@ -10,7 +10,12 @@ from pathlib import Path
 import pytest
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.hazmat.primitives.serialization import Encoding
+from cryptography.hazmat.primitives.serialization import (
+    Encoding,
+    NoEncryption,
+    load_der_private_key,
+)
+from cryptography.hazmat.primitives.serialization.pkcs12 import serialize_key_and_certificates
 
 from hdfsd.config.protection.tls import TLS_VERSIONS, KeyFile, ServerTlsSettings
 from hdfsd.io.security.tls_stores import server_context, trusting_context
@@ -86,6 +91,36 @@ def test_an_elliptic_certificate_of_java_8_is_served_and_trusted(
     assert served(store, store, "ignored by keytool") == certificate
     with pytest.raises(BadStore, match="password is wrong"):
         pkcs12.content_of(store.read_bytes(), "another")
+
+
+@pytest.mark.parametrize(
+    "options",
+    [("-keypbe", "NONE", "-certpbe", "NONE"), ("-macalg", "sha384"), ("-nomac",), ("-descert",)],
+)
+def test_other_protections(tmp_path: Path, options: tuple[str, ...]) -> None:
+    own = issue("server", authority("ours"))
+    store = exported(tmp_path / "own.p12", own, [encoded(own)], *options)
+    assert served(store, store) == encoded(own)
+
+
+def test_open_lengths_and_divided_strings(tmp_path: Path) -> None:
+    own = issue("server", authority("ours"))
+    store = exported(tmp_path / "own.p12", own, [encoded(own)])
+    version, wrapper, seal = der.members(store.read_bytes())
+    kind, wrapped = der.members(wrapper)
+    safes = der.value(der.value(wrapped))
+    divided = b"\x24\x80" + tagged(4, safes[:100]) + tagged(4, safes[100:]) + bytes(2)
+    wrapper = b"\x30\x80" + kind + b"\xa0\x80" + divided + bytes(4)
+    store.write_bytes(b"\x30\x80" + version + wrapper + seal + bytes(2))
+    assert served(store, store) == encoded(own)
+
+
+def test_a_store_without_a_password() -> None:
+    own = issue("server", authority("ours"))
+    store = serialize_key_and_certificates(None, own.key, own.certificate, None, NoEncryption())
+    (entry,) = pkcs12.content_of(store, "").keys
+    key = load_der_private_key(pkcs12.private_key(entry, ""), None)
+    assert (key.public_key(), entry.chain) == (own.key.public_key(), (encoded(own),))
 
 
 def test_a_chain_has_only_the_issuers_of_its_certificate(tmp_path: Path) -> None:
