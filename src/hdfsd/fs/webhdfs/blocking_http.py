@@ -6,11 +6,15 @@ The shell streams files through iterators and must start quickly, so it does not
 from __future__ import annotations
 
 import http.client
-import select
+import socket
 import ssl
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from functools import partial
+
+from urllib3 import BaseHTTPResponse
+from urllib3.connection import HTTPConnection
+from urllib3.exceptions import HTTPError, IncompleteRead
 
 from hdfsd.base.errors import ConfigError, ConnectFailed, OutcomeUnknown
 from hdfsd.base.ids import Address
@@ -30,7 +34,7 @@ class Exchange:
 
     def __init__(
         self,
-        connection: http.client.HTTPConnection,
+        connection: HTTPConnection,
         address: Address,
         waiting: Callable[[], AbstractContextManager[None]] = nullcontext,
     ) -> None:
@@ -38,7 +42,7 @@ class Exchange:
         self._waiting = waiting
         self._connection = connection
         self._address = address
-        self._reply: http.client.HTTPResponse | None = None
+        self._reply: BaseHTTPResponse | None = None
         self.is_complete = False
 
     @contextmanager
@@ -46,28 +50,28 @@ class Exchange:
         try:
             with self._waiting():
                 yield
-        except (OSError, http.client.HTTPException) as error:
+        except (OSError, HTTPError, http.client.HTTPException) as error:
             raise OutcomeUnknown(f"{self._address}: {_reason(error)}") from error
 
-    def start(self, method: str, target: str, headers: Mapping[str, str]) -> None:
-        """Sends the request line and the headers."""
+    def start(
+        self,
+        method: str,
+        target: str,
+        headers: Mapping[str, str],
+        body: Iterable[bytes] | None = None,
+    ) -> None:
+        """Sends the request, and its body in chunks."""
         with self._failures():
-            self._connection.putrequest(method, target)
-            for name, value in headers.items():
-                self._connection.putheader(name, value)
-            self._connection.endheaders()
+            self._connection.request(
+                method, target, body, headers, preload_content=False, decode_content=False
+            )
 
     def stop_watching(self) -> None:
         """Leaves the rest of the exchange to the time-outs."""
         self._waiting = nullcontext
 
-    def send_chunk(self, data: bytes) -> None:
-        """Sends a part of a chunked body; an empty part ends the body."""
-        with self._failures():
-            self._connection.send(b"%x\r\n%b\r\n" % (len(data), data))
-
     @property
-    def reply(self) -> http.client.HTTPResponse:
+    def reply(self) -> BaseHTTPResponse:
         """Waits for the status and the headers."""
         if self._reply is None:
             with self._failures():
@@ -77,9 +81,7 @@ class Exchange:
     @property
     def authentication(self) -> tuple[int, str]:
         """Returns the status, and the WWW-Authenticate header of SPNEGO or ""."""
-        return self.reply.status, negotiate_offer(
-            self.reply.headers.get_all("WWW-Authenticate", ())
-        )
+        return self.reply.status, negotiate_offer(self.reply.headers.getlist("WWW-Authenticate"))
 
     def body(self) -> Iterator[bytes]:
         """Yields the body of the reply."""
@@ -90,9 +92,7 @@ class Exchange:
             if not chunk:
                 break
             yield chunk
-        if self.reply.length:
-            raise OutcomeUnknown(f"{self._address}: the reply ends {self.reply.length} bytes early")
-        self.is_complete = not self.reply.will_close
+        self.is_complete = True
 
     def close_reply(self) -> None:
         if self._reply is not None:
@@ -109,7 +109,7 @@ class HttpConnections:
         self._tls = tls
         self._connect_s = connect_ms / 1000 or None
         self._read_s = read_ms / 1000 or None
-        self._idle: dict[Address, http.client.HTTPConnection] = {}
+        self._idle: dict[Address, HTTPConnection] = {}
 
     @contextmanager
     def exchange(self, address: Address, evidence: Evidence | None = None) -> Iterator[Exchange]:
@@ -125,20 +125,16 @@ class HttpConnections:
             yield exchange
         finally:
             exchange.close_reply()
-            if exchange.is_complete and address not in self._idle:
+            if exchange.is_complete and not connection.is_closed and address not in self._idle:
                 self._idle[address] = connection
             else:
                 connection.close()
             if len(self._idle) > IDLE_CONNECTIONS_MAX:
                 self._idle.pop(next(iter(self._idle))).close()
 
-    def _reused(self, address: Address) -> http.client.HTTPConnection | None:
+    def _reused(self, address: Address) -> HTTPConnection | None:
         connection = self._idle.pop(address, None)
-        if connection is None:
-            return None
-        poll = select.poll()
-        poll.register(connection.sock, select.POLLIN)
-        if poll.poll(0):
+        if connection is not None and not connection.is_connected:
             connection.close()  # The server has closed its end.
             return None
         return connection
@@ -146,27 +142,23 @@ class HttpConnections:
     def is_lost(self, address: Address) -> bool:
         return self._watch is not None and self._watch.is_lost(address)
 
-    def _connect(self, address: Address, watch: ServerWatch | None) -> http.client.HTTPConnection:
+    def _connect(self, address: Address, watch: ServerWatch | None) -> HTTPConnection:
+        """Opens the socket itself, because the watch must see the TLS handshake."""
         host, port = address.host, address.port
-        connection = (
-            http.client.HTTPSConnection(
-                host, port, timeout=self._connect_s, context=self._tls.context(host)
-            )
-            if isinstance(address, TlsAddress)
-            else http.client.HTTPConnection(host, port, timeout=self._connect_s)
-        )
+        context = self._tls.context(host) if isinstance(address, TlsAddress) else None
+        connection = HTTPConnection(host, port, timeout=self._read_s)
         try:
             with ExitStack() as setup:
-                # This is the only way to give the opening of the socket a limit of its own.
                 opener = connect_to if watch is None else partial(watch.connect, setup)
-                connection._create_connection = opener  # type: ignore[attr-defined]
-                connection.connect()
+                connection.sock = sock = opener((host, port), self._connect_s)
+                sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                if context is not None:
+                    connection.sock = context.wrap_socket(sock, server_hostname=host)
         except (OSError, UnicodeError) as error:
             connection.close()
             if isinstance(error, ssl.SSLCertVerificationError):
                 raise ConfigError(explained(str(address), _reason(error))) from error
             raise ConnectFailed(f"{address}: {_reason(error)}") from error
-        connection.sock.settimeout(self._read_s)
         return connection
 
     def close(self) -> None:
@@ -177,7 +169,11 @@ class HttpConnections:
                 self._idle.popitem()[1].close()
 
 
-def _reason(error: Exception) -> str:
+def _reason(error: BaseException) -> str:
+    if isinstance(error, HTTPError):
+        error = error.__cause__ or error
+    if isinstance(error, IncompleteRead):
+        return f"the reply ends {error.expected} bytes early"
     if isinstance(error, http.client.IncompleteRead):
         return "the reply ends too early"
     if type(error) is http.client.BadStatusLine:

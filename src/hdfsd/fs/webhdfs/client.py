@@ -33,7 +33,7 @@ Parameters = Mapping[str, object]
 """The parameters of a request. A value of None is left out, and a list repeats its parameter."""
 PREFIX = "/webhdfs/v1"
 REDIRECT = 307
-UPLOAD_HEADERS = {"Content-Type": "application/octet-stream", "Transfer-Encoding": "chunked"}
+UPLOAD_HEADERS = {"Content-Type": "application/octet-stream"}
 
 
 @dataclass(slots=True)
@@ -48,6 +48,15 @@ class _Request:
     """The server to which the last attempt was redirected."""
     is_patient: bool = False
     """Whether no other DataNode is left, so that a silent one gets the whole time-out."""
+
+
+def _ended(chunks: Iterator[bytes], failures: list[Exception]) -> Iterator[bytes]:
+    """Ends a body properly if its source fails, because only then does the server close the file.
+    The source's error is added to `failures`."""
+    try:
+        yield from chunks
+    except Exception as error:  # noqa: BLE001
+        failures.append(error)
 
 
 def _token_for(
@@ -165,27 +174,31 @@ class WebHdfsClient:
                     exchange = stack.enter_context(
                         self._connections.exchange(request.datanode, evidence)
                     )
-                    exchange.start(method, target, headers | UPLOAD_HEADERS)
                     exchange.stop_watching()  # The content can't be sent again.
                     break
                 except HdfsdError as error:
                     self._recover(request, retries, error)
+            failures: list[Exception] = []
             try:
-                for chunk in filter(None, chunks):
-                    self._send(request, exchange, chunk)
-            except Exception:
-                # The server closes the file only after the end of the body.
-                with suppress(HdfsdError):
-                    exchange.send_chunk(b"")
-                    self._check(request, exchange)
-                raise
-            self._send(request, exchange, b"")
-            self._check(request, exchange)
-            b"".join(exchange.body())
+                self._send(request, exchange, target, headers, _ended(chunks, failures))
+                self._check(request, exchange)
+                b"".join(exchange.body())
+            except HdfsdError:
+                if not failures:
+                    raise
+            if failures:
+                raise failures[0]
 
-    def _send(self, request: _Request, exchange: Exchange, chunk: bytes) -> None:
+    def _send(
+        self,
+        request: _Request,
+        exchange: Exchange,
+        target: str,
+        headers: dict[str, str],
+        body: Iterator[bytes],
+    ) -> None:
         try:
-            exchange.send_chunk(chunk)
+            exchange.start(request.method, target, headers | UPLOAD_HEADERS, body)
         except LinkError as error:
             if not isinstance(error.__cause__, TimeoutError):
                 # A server that refuses the file replies, and closes the connection.
@@ -270,7 +283,7 @@ class WebHdfsClient:
                 if may_repeat and negotiation.replaces(ticket, reply.status):
                     b"".join(exchange.body())
                     continue
-                negotiation.remember(server, reply.status, reply.headers.get_all("Set-Cookie", ()))
+                negotiation.remember(server, reply.status, reply.headers.getlist("Set-Cookie"))
                 yield exchange
                 return
 
@@ -307,7 +320,7 @@ class WebHdfsClient:
         if exchange.reply.status != REDIRECT:
             raise self._fault(request, exchange)
         b"".join(exchange.body())
-        location = exchange.reply.getheader("Location", "")
+        location = exchange.reply.headers.get("Location", "")
         allowed = ("https",) if isinstance(self._server, TlsAddress) else ("http", "https")
         try:
             url = urlsplit(location)
@@ -328,7 +341,9 @@ class WebHdfsClient:
     @staticmethod
     def _fault(request: _Request, exchange: Exchange) -> RemoteFault:
         reply, body = exchange.reply, b"".join(exchange.body())
-        return webhdfs_replies.fault(reply.status, reply.reason, body, f"op={request.operation}")
+        return webhdfs_replies.fault(
+            reply.status, reply.reason or "", body, f"op={request.operation}"
+        )
 
     def _headers(self, method: str) -> dict[str, str]:
         csrf = self._settings.csrf

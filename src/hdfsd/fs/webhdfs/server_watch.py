@@ -57,7 +57,7 @@ class ServerWatch:
         return time.monotonic() < self._lost_s.get((address.host, address.port), -math.inf) + LOST_S
 
     def connect(
-        self, setup: ExitStack, place: tuple[str, int], timeout_s: float | None, *_: object
+        self, setup: ExitStack, place: tuple[str, int], timeout_s: float | None
     ) -> socket.socket:
         """Works like socket.create_connection, but gives a machine only half of the time-out to
         answer. The time doubles for a machine that has missed it before. The TLS handshake is
