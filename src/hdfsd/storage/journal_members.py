@@ -9,26 +9,15 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, TypeVar
 
-from google.protobuf.unknown_fields import UnknownFieldSet
-
 from hdfsd.base.errors import CorruptData, IllegalArgument
 from hdfsd.base.ids import Address, Epoch, StorageInfo
 from hdfsd.config.nameservices import JOURNAL_SIZE_MAX
 from hdfsd.storage.lineage import UNKNOWN, Lineage, parse_lineage
-from hdfsd.wire.framing import delimited
-from hdfsd.wire.messages import Message
+from hdfsd.wire.messages import Message, journal_fields
 
 M = TypeVar("M", bound=Message)
 
-RECORD_FIELD, DETAILS_FIELD, IDENTITY_FIELD, SIZE_FIELD = 1001, 1002, 1003, 1004
-LINEAGE_FIELD = 1005
-_TAGS = {
-    RECORD_FIELD: b"\xca\x3e",
-    DETAILS_FIELD: b"\xd2\x3e",
-    IDENTITY_FIELD: b"\xda\x3e",
-    SIZE_FIELD: b"\xe2\x3e",
-    LINEAGE_FIELD: b"\xea\x3e",
-}
+_Fields = journal_fields.JournalFieldsProto
 WRITER_SILENCE = "writer_silent_ms"
 """The detail of an answer to isFormatted or newEpoch that says how long the journal has not heard a
 writer."""
@@ -186,20 +175,20 @@ def newest(*records: Membership | None) -> Membership | None:
 def attach(message: M, record: Membership | None, details: Mapping[str, Any] | None = None) -> M:
     """Adds a stored record and details to a message, and returns the message."""
     if record is not None and record.version:
-        _add(message, RECORD_FIELD, record.as_json())
+        _add(message, _Fields(record=[_json(record.as_json())]))
     if details is not None:
-        _add(message, DETAILS_FIELD, details)
+        _add(message, _Fields(details=[_json(details)]))
     return message
 
 
 def record_in(message: Message) -> Membership | None:
     """Returns the record that is attached to a message. Raises IllegalArgument."""
-    data = _read(message, RECORD_FIELD)
+    data = _read(message, "record")
     return None if data is None else Membership.from_json(data)
 
 
 def details_in(message: Message) -> dict[str, Any]:
-    return _read(message, DETAILS_FIELD) or {}
+    return _read(message, "details") or {}
 
 
 def storage_in(answer: Message) -> StorageInfo | None:
@@ -217,25 +206,24 @@ SOURCE_PARAMETER = "source"
 def with_identity(message: M, identity: str) -> M:
     """Adds the identity of the JournalNode to its answer, and returns the answer."""
     if identity:
-        message.MergeFromString(_TAGS[IDENTITY_FIELD] + delimited(identity.encode()))
+        _add(message, _Fields(identity=[identity.encode()]))
     return message
 
 
 def identity_in(answer: Message) -> str:
     """Returns the identity of the JournalNode that has answered, or "" if it is Hadoop's."""
-    data = _field(answer, IDENTITY_FIELD)
-    return data.decode(errors="replace") if isinstance(data, bytes) else ""
+    return (_field(answer, "identity") or b"").decode(errors="replace")
 
 
 def with_size(message: M, size: JournalSize | None) -> M:
     if size is not None:
-        _add(message, SIZE_FIELD, {"stored": size.stored, "declared": size.declared})
+        _add(message, _Fields(size=[_json({"stored": size.stored, "declared": size.declared})]))
     return message
 
 
 def size_in(message: Message) -> JournalSize | None:
     """Returns the size that is attached to a message. Raises IllegalArgument."""
-    if (data := _read(message, SIZE_FIELD)) is None:
+    if (data := _read(message, "size")) is None:
         return None
     numbers = data.get("stored", 0), data.get("declared", 0)
     if not all(type(number) is int and 0 <= number <= JOURNAL_SIZE_MAX for number in numbers):
@@ -245,35 +233,36 @@ def size_in(message: Message) -> JournalSize | None:
 
 def with_lineage(message: M, lineage: Lineage) -> M:
     if lineage:
-        message.MergeFromString(_TAGS[LINEAGE_FIELD] + delimited(lineage.encoded))
+        _add(message, _Fields(lineage=[lineage.encoded]))
     return message
 
 
 def lineage_in(message: Message) -> Lineage:
     """Returns the lineage that is attached to a message, or UNKNOWN. Raises IllegalArgument."""
-    data = _field(message, LINEAGE_FIELD)
+    data = _field(message, "lineage")
     try:
-        return parse_lineage(data, "the message") if isinstance(data, bytes) else UNKNOWN
+        return UNKNOWN if data is None else parse_lineage(data, "the message")
     except CorruptData as error:
         raise IllegalArgument(str(error)) from None
 
 
-def _add(message: Message, number: int, data: Mapping[str, Any]) -> None:
-    message.MergeFromString(_TAGS[number] + delimited(json.dumps(data).encode()))
+def _add(message: Message, fields: Message) -> None:
+    message.MergeFromString(fields.SerializeToString())
 
 
-def _read(message: Message, number: int) -> dict[str, Any] | None:
-    if (data := _field(message, number)) is None:
+def _json(data: Mapping[str, Any]) -> bytes:
+    return json.dumps(data).encode()
+
+
+def _read(message: Message, name: str) -> dict[str, Any] | None:
+    if (data := _field(message, name)) is None:
         return None
     try:
         return dict(json.loads(data))
     except (TypeError, ValueError, RecursionError):
-        raise IllegalArgument(f"field {number} is not a JSON object") from None
+        raise IllegalArgument(f"the field {name!r} is not a JSON object") from None
 
 
-def _field(message: Message, number: int) -> Any:
-    fields = UnknownFieldSet(message)
-    for index in range(len(fields)):
-        if fields[index].field_number == number:
-            return fields[index].data
-    return None
+def _field(message: Message, name: str) -> bytes | None:
+    values = getattr(_Fields.FromString(message.SerializePartialToString()), name)
+    return values[0] if values else None

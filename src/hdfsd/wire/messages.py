@@ -39,6 +39,7 @@ from hdfsd.wire.pb import erasurecoding_pb2 as erasure_coding
 from hdfsd.wire.pb import fsimage_pb2 as fsimage
 from hdfsd.wire.pb import hdfs_pb2 as hdfs
 from hdfsd.wire.pb import inotify_pb2 as inotify
+from hdfsd.wire.pb import journal_fields_pb2 as journal_fields
 from hdfsd.wire.pb import xattr_pb2 as xattr
 
 __all__ = [
@@ -71,6 +72,7 @@ __all__ = [
     "inter_qjournal",
     "ipc_connection_context",
     "journal",
+    "journal_fields",
     "namenode",
     "protocol_info",
     "qjournal",

@@ -33,6 +33,13 @@ def test_only_a_stored_record_is_sent() -> None:
     assert members.attach(kind(), Membership((A,))).SerializeToString() == b""
 
 
+def test_the_bytes_of_the_own_fields() -> None:
+    message = members.with_identity(qjournal.IsFormattedResponseProto(isFormatted=True), "ab")
+    members.attach(members.attach(message, None, {}), None, {"a": 1})
+    assert message.SerializeToString() == b'\x08\x01\xda>\x02ab\xd2>\x02{}\xd2>\x08{"a": 1}'
+    assert (members.identity_in(message), members.details_in(message)) == ("ab", {})
+
+
 @pytest.mark.parametrize("wrong", [{"members": []}, {"members": [1]}, {"epoch": "1"}])
 def test_an_invalid_record_is_refused(wrong: dict[str, object]) -> None:
     with pytest.raises(IllegalArgument):
