@@ -69,17 +69,8 @@ class KeyProvider(Protocol):
         impersonate unless it is that user."""
         ...
 
-    def with_token(self, token: str) -> KeyProvider:
-        """Returns a provider whose calls are authenticated by a `kms-dt` token in its URL form."""
-        ...
-
     async def metadata(self, name: str) -> KeyMetadata | None:
         """Returns None for an unknown key."""
-        ...
-
-    async def current_version(self, name: str) -> KeyVersion | None:
-        """Returns None for an unknown key. The caller must be allowed to read the key itself;
-        others learn the current version's name from `generate`."""
         ...
 
     async def generate(self, name: str, count: int = 1) -> Sequence[EncryptedKey]:

@@ -27,7 +27,7 @@ from hdfsd.namenode.background.monitors import Monitors
 from hdfsd.namenode.calls.native_calls import run_handlers, run_key
 from hdfsd.namenode.services.client import ClientService
 from hdfsd.namenode.services.datanode import DatanodeService
-from hdfsd.namenode.state.allowed_calls import HAState, gate_for
+from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.background_work import repeat, run_in_steps
 from hdfsd.namenode.state.native_replay import replay_run
 from hdfsd.namenode.state.startup_progress import Phase, Step
@@ -45,6 +45,7 @@ from tests.support.fakes.clocks import ManualClock
 from tests.support.fakes.recording_transport import OneAddress, RecordingTransport
 from tests.support.fakes.served_namenode import METHODS
 from tests.support.fakes.small_namenode import CLIENT, INFO, RecordedImages, call, new_context
+from tests.support.fixed_states import gate_for
 
 Reply = Message | RemoteFault
 _UNUSED: Any = None

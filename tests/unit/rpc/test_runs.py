@@ -7,7 +7,7 @@ import pytest
 
 from hdfsd.base import native
 from hdfsd.base.errors import InvariantBroken, StandbyError
-from hdfsd.namenode.state.allowed_calls import HAState, gate_for
+from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.rpc.client_connection import ClientConnection
 from hdfsd.rpc.connection import ServerConnection
 from hdfsd.rpc.dispatcher import TOO_LATE
@@ -16,6 +16,7 @@ from hdfsd.wire.messages import acl, client_namenode
 from hdfsd.wire.services import CLIENT_PROTOCOL
 from tests.support.fakes.served_namenode import ServedNameNode, frame_of
 from tests.support.fakes.stages import set_stages
+from tests.support.fixed_states import gate_for
 from tests.support.random_calls import damaged
 
 pytestmark = pytest.mark.usefixtures("extension")

@@ -19,7 +19,7 @@ from hdfsd.base.logger_names import AUDIT
 from hdfsd.config.configuration import Configuration
 from hdfsd.io.network import TcpNetwork
 from hdfsd.namenode.services import client_files
-from hdfsd.namenode.state.allowed_calls import HAState, gate_for
+from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.rpc import shared_runs
 from hdfsd.rpc.access.impersonation import Impersonation
 from hdfsd.rpc.access.service_authorization import ServiceAuthorization
@@ -41,6 +41,7 @@ from tests.support.fakes.recording_transport import RecordingTransport
 from tests.support.fakes.served_namenode import METHODS, ServedNameNode, frame_of
 from tests.support.fakes.small_namenode import CLIENT
 from tests.support.fakes.stages import set_stages
+from tests.support.fixed_states import gate_for
 from tests.support.random_calls import USERS, RandomCalls
 from tests.support.twin_seeds import comparable, parameter_of
 from tests.support.waiting import until

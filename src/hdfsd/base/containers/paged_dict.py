@@ -172,12 +172,6 @@ class PagedDict(Generic[V]):
         for page in self._pages.values():
             yield from page.values()
 
-    def keys_while_changing(self) -> Iterator[int]:
-        """Yields the keys to a caller that may add or remove entries between two keys. It copies
-        one page at a time, and leaves out pages that are added meanwhile."""
-        for page in list(self._pages.values()):
-            yield from list(page)
-
     def last(self) -> int:
         """Returns the last key in the order of iteration. Raises KeyError if the dict is empty."""
         for page in reversed(self._pages.values()):

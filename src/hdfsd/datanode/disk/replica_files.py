@@ -435,11 +435,6 @@ def examine(path: str, meta_path: str) -> VerifiedPrefix:
             return VerifiedPrefix(0, "" if is_unwritten(meta.read(SECTOR_BYTES)) else str(error))
 
 
-def validated_length(path: str, meta_path: str) -> int:
-    """Returns the length of the valid data in a replica whose writer died. Raises OSError."""
-    return examine(path, meta_path).length
-
-
 def _write_all(descriptor: int, offset: int, parts: Sequence[BytesLike]) -> int:
     total = sum(map(len, parts))
     written = os.pwritev(descriptor, parts[:_VECTORS_MAX], offset)

@@ -42,8 +42,6 @@ class DirectoryScanner:
         self._threads = threads
         self._ms_per_s = ms_per_s
         self._stopping = threading.Event()
-        self.finished_wall_ms = 0
-        """When the last scan ended; 0 before the end of the first one."""
 
     def start(self, first_ms: int) -> None:
         """Starts the scanner's thread. The first scan begins after `first_ms`."""
@@ -70,7 +68,6 @@ class DirectoryScanner:
         with ThreadPool(self._threads, "scan") as pool:
             for differences in pool.map(self._scan_volume, self._store.volumes):
                 found += differences
-        self.finished_wall_ms = time.time_ns() // 1_000_000
         return found
 
     def _scan_volume(self, volume: Volume) -> Counter[ReconcileAction]:

@@ -1,1 +1,1 @@
-"""Core. Loads and saves the inodes of a large image as whole arrays. Read `load` first."""
+"""Core. Loads and saves the inodes of a large image as whole arrays. Read `load_inodes` first."""

@@ -5,9 +5,8 @@ The category of each method is declared in wire.methods.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from enum import Enum
-from functools import partial
 
 from hdfsd.base.errors import StandbyError
 from hdfsd.wire.methods import Category
@@ -47,13 +46,6 @@ def check_method(method: Method, state: HAState, *, allow_stale_reads: bool) -> 
     if kind not in RULES[state]:
         if not (allow_stale_reads and state is HAState.STANDBY and kind is Category.READ):
             raise refusal(state, kind)
-
-
-def gate_for(state: HAState, *, allow_stale_reads: bool) -> Callable[[Method], None] | None:
-    """Returns `check_method` for a state that never changes, or None if it accepts everything."""
-    if state is HAState.ACTIVE:
-        return None
-    return partial(check_method, state=state, allow_stale_reads=allow_stale_reads)
 
 
 def refusal(state: HAState, kind: Category) -> StandbyError:

@@ -83,13 +83,6 @@ def raw_bytes(ns: Namespace, row: int) -> int:
     return of_blocks(lengths, 1, None, open_bytes)[0]
 
 
-def held_bytes(ns: Namespace, row: int) -> tuple[int, int]:
-    """Returns the size of one replica of all blocks that a file and its snapshots hold at this
-    place, and the highest replication that any of them requires."""
-    size, space = held(ns, row)
-    return size, space // size if size else ns.layouts[ns.layout_of[row]].replication or 1
-
-
 @restated_in("usage::usage")
 def of_bytes(ns: Namespace, row: int, size: int, space: int) -> Use:
     """Returns the usage of a number of bytes in a file. `size` is 0 for a striped one. At a place

@@ -9,11 +9,12 @@ import pytest
 
 from hdfsd.base.errors import AuthorizationFailed, StandbyError
 from hdfsd.namenode.calls.direct_reads import DirectReads
-from hdfsd.namenode.state.allowed_calls import HAState, gate_for
+from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.policy import CallPolicy, HeldCall
 from hdfsd.wire.messages import Message
 from tests.support.fakes.stages import set_stages
+from tests.support.fixed_states import gate_for
 
 
 def test_the_state_must_allow_reads() -> None:

@@ -3,7 +3,7 @@
 import pytest
 
 from hdfsd.base.errors import StandbyError
-from hdfsd.namenode.state.allowed_calls import HAState, category, gate_for
+from hdfsd.namenode.state.allowed_calls import HAState, category
 from hdfsd.wire.methods import Category
 from hdfsd.wire.services import (
     CLIENT_PROTOCOL,
@@ -13,6 +13,7 @@ from hdfsd.wire.services import (
     PROTOCOLS,
     Method,
 )
+from tests.support.fixed_states import gate_for
 
 
 def method(protocol: str, name: str) -> Method:

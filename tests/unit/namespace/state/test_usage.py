@@ -105,7 +105,7 @@ def _walked(ns: Namespace, directory: int) -> tuple[int, ...]:
     total = [0] * 6
     for row in ns.subtree(directory):
         if ns.kinds[row] == FILE:
-            size, replication = usage.held_bytes(ns, row)
-            found = by_type(attributes.effective_policy(ns, row), size, size * replication)
+            size, space = usage.held(ns, row)
+            found = by_type(attributes.effective_policy(ns, row), size, space)
             total = [a + b for a, b in zip(total, found, strict=True)]
     return tuple(total)

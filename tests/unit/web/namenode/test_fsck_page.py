@@ -9,13 +9,14 @@ import pytest
 
 from hdfsd.fsck.options import FsckOptions
 from hdfsd.namenode.calls.direct_reads import DirectReads
-from hdfsd.namenode.state.allowed_calls import HAState, gate_for
+from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.ports.http import HttpRequest, HttpResponse, StreamBody
 from hdfsd.rpc.connection import Caller
 from hdfsd.rpc.policy import CallPolicy
 from hdfsd.web.namenode.fsck_page import FsckPage, caller_of
 from tests.support.fakes.checked_files import CheckedFiles
 from tests.support.fakes.stages import set_stages
+from tests.support.fixed_states import gate_for
 from tests.support.http_requests import nothing
 from tests.support.sizes import SetSizes
 
