@@ -170,12 +170,15 @@ class Difference:
         A caller who owns the target afterwards gets the rights that the other steps need."""
         allowed, is_directory = self.allowed, self._status.is_directory
         most = interim_mode(allowed, has_acl=bool(allowed.acl), is_directory=is_directory)
-        denied_to_owner = ~allowed.mode & LIST << 6
-        is_in_use = is_directory and not has_unfinished_mode(self._present)
-        if is_in_use and self._present.owner != allowed.owner:
-            denied_to_owner = LIST << 6  # The directory may still hold the other owner's files.
+        denied = ~allowed.mode & LIST << 6  # The owner gets no more than in the snapshot.
+        if is_directory and not has_unfinished_mode(self._present):
+            # The directory may still hold newer files, which another owner or group must not reach.
+            if self._present.owner != allowed.owner:
+                denied = LIST << 6 | 0o77
+            elif self._present.group != allowed.group:
+                denied |= 0o77
         with suppress(*_REFUSALS):
-            self._set_mode(self._present.mode & (most | STICKY) & ~denied_to_owner)
+            self._set_mode(self._present.mode & (most | STICKY) & ~denied)
             with suppress(*_REFUSALS):
                 try:
                     self._set_owner(allowed.owner, allowed.group)

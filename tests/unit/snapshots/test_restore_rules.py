@@ -309,3 +309,15 @@ def test_the_former_owner_never_reaches_newer_files(world: MemoryClusters, table
         assert table.hdfs.status("/data/t").owner == "bob" or mode_of(table) & 0o500 == 0
         snapshots("restore /data/t --exact")
         assert everything(table) == before
+
+
+def test_a_group_that_was_kept_out_never_reaches_newer_files(
+    world: MemoryClusters, table: Place
+) -> None:
+    table.hdfs.set_mode("/data/t", 0o711)
+    rewrite(table)
+    table.hdfs.set_owner("/data/t", None, "barred")
+    table.hdfs.set_mode("/data/t", 0o705)
+    with world.cut_after(2):
+        snapshots("restore /data/t --exact", 1)
+    assert (mode_of(table), tree_of(table)) == (0o700, REWRITTEN)
