@@ -88,6 +88,11 @@ def snapshots_in(directory: Place) -> list[Snapshot]:
     except (NoSuchMethod, Unsupported):  # Before Hadoop 3.4, only the times tell the order.
         entries = listing.handle.entries()
         return newest_first(Snapshot(one.modified_ms, one.name, one.modified_ms) for one in entries)
+    except AccessControl:
+        # Hadoop's root always has `.snapshot`, and a router refuses the call above a mount point.
+        if next(iter(listing.handle.entries()), None):
+            raise
+        return []
     return newest_first(
         Snapshot(one.snapshotID, one.dirStatus.path.decode(), one.dirStatus.modification_time)
         for one in found.snapshotListing

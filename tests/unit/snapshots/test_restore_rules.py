@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.base.errors import IOFault
+from hdfsd.base.errors import AccessControl, IOFault
 from hdfsd.copying.attributes import xattrs_of
 from hdfsd.copying.handles import plain_file
 from hdfsd.copying.places import Place
@@ -142,6 +142,18 @@ def test_a_router_without_quotas_is_no_obstacle(world: MemoryClusters, table: Pl
     def refuse(authority: str, method: str, request: Any) -> None:
         if method == "getQuotaUsage":
             raise IOFault("The quota system is disabled in Router.")
+
+    before, world.before_call = rewrite(table), refuse
+    snapshots("restore /data/t --exact")
+    assert everything(table) == before
+
+
+def test_a_router_may_refuse_the_directories_above_its_mounts(
+    world: MemoryClusters, table: Place
+) -> None:
+    def refuse(authority: str, method: str, request: Any) -> None:
+        if method == "getSnapshotListing" and request.snapshotRoot == "/":
+            raise AccessControl("The operation is not allowed because there are mount points")
 
     before, world.before_call = rewrite(table), refuse
     snapshots("restore /data/t --exact")
