@@ -34,7 +34,7 @@ def test_they_are_as_if_added_one_by_one() -> None:
     together, alone = manager(), manager()
     add(together, COLUMNS)
     alone.edits.add_block(InodeId(16386), block(5000), 3, False)
-    alone.add_block(InodeId(16387), block(0, 7, 1007), 1, False)
+    alone.edits.add_block(InodeId(16387), block(0, 7, 1007), 1, False)
     for blocks in (together.blocks, alone.blocks):
         rows = list(blocks.rows())
         assert [blocks.block(row) for row in rows] == [block(5000), block(0, 7, 1007)]

@@ -6,6 +6,7 @@ import pytest
 
 from hdfsd.base.ids import Block
 from hdfsd.blocks.blockmap import BlockState, CorruptMark, CorruptReason
+from hdfsd.blocks.packed_deletions import unpack
 from hdfsd.erasure.layout import BUILT_IN
 from tests.unit.blocks.manager_parts.arrange import nodes, open_block
 
@@ -106,7 +107,7 @@ def test_blocks_are_removed_together_as_one_by_one(worlds, active, seed):
             (len(blocks), blocks.safe_count, blocks.complete_count, blocks.corrupt_count),
             (blocks.columns(), manager.redundancy.needed.count, manager.redundancy.excess.count),
             [(list(one.rows), dict(one.deleted_replicas.items())) for one in storages],
-            [dict(one.node.invalidate.take(1000)) for one in storages],
+            [dict(unpack(one.node.invalidate.take_records(1000))) for one in storages],
         )
 
     assert outcome(1) == outcome(1000)
