@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import islice
 
 from hdfsd.base.errors import (
@@ -307,6 +307,7 @@ class Restoration(_Walk):
 
     def _hand_over(self, file: Entry) -> None:
         with self.recording_failure(file.source):
+            self._inherit_policy(file)
             self._admit(file)
             if not file.status.symlink:
                 return super()._hand_over(file)
@@ -319,6 +320,14 @@ class Restoration(_Walk):
         assert isinstance(copier, FileRestorer)
         copier.way = self._around(file).way
         copier.update(file.source, file.status, file.target, file.present)
+
+    def _inherit_policy(self, entry: Entry) -> None:
+        """Gives an entry without a storage policy that of its directory. A NameNode looks for the
+        inherited policy where the directory lies today, which may be among the entries aside."""
+        parent = entry.parent
+        if parent and parent.source not in self._plan.ancestors:
+            if (policy := parent.status.storage_policy) and not entry.status.storage_policy:
+                entry.status = replace(entry.status, storage_policy=policy)
 
     def _admit(self, entry: Entry) -> None:
         """Raises HdfsdError if the entry is missing and may not be added."""
@@ -335,6 +344,7 @@ class Restoration(_Walk):
             parent.gets_attributes |= parent.present.modified_ms == parent.status.modified_ms
 
     def _prepare(self, directory: Entry) -> Lookup:
+        self._inherit_policy(directory)
         source, status, target = directory.source, directory.status, directory.target
         is_chosen = source not in self._plan.ancestors
         self._admit(directory)

@@ -333,3 +333,12 @@ def test_a_group_that_was_kept_out_never_reaches_newer_files(
     with world.cut_after(2):
         snapshots("restore /data/t --exact", 1)
     assert (mode_of(table), tree_of(table)) == (0o700, REWRITTEN)
+
+
+def test_a_renamed_tree_that_is_moved_aside_keeps_its_inherited_policy(table: Place) -> None:
+    set_policy(table.parent, "WARM")
+    before = everything(table)
+    take_snapshot("s", table.parent)
+    table.hdfs.move("/data/t", "/data/renamed")
+    snapshots("restore /data --exact")
+    assert everything(table) == before
