@@ -200,7 +200,7 @@ def test_a_failed_volume_that_can_not_be_removed_ends_the_process(
 def test_the_process_ends_even_if_the_log_can_not_be_written() -> None:
     program = """
 import logging, threading
-from hdfsd.datanode import disk_hang
+from hdfsd.datanode.disk import disk_hang
 class Hanging(logging.Handler):
     def emit(self, record):
         print(record.getMessage(), flush=True)
