@@ -32,8 +32,8 @@ INTEROP_WORKERS ?= $(or $(PROCESSES),$(shell expr 1 + $$(nproc)))
 # `make test` runs these tests, except the files that use the marker `slow`, and `make test-rest`
 # runs all others. The quick ones need only what `scripts/make-venv --quick` installs.
 QUICK := $(addprefix tests/,system/failover/test_failover.py golden scenarios fuzz \
-  $(addprefix unit/,balancing base blocks client config editlog failover journal migration \
-  namespace quorum rpc standby storage transfer wire))
+  $(addprefix unit/,base client failover journal namenode/blocks namenode/namespace \
+  namenode/standby protocol/rpc protocol/transfer protocol/wire tools/balancing tools/migration))
 QUICK_FILES = $(filter-out $(call marked,slow),$(shell find $(QUICK) -name 'test_*.py' | sort))
 ORDINARY := -m "not (interop or apps or chaos or sim or soak or planted)"
 FIRST_SEED ?= 0
@@ -59,7 +59,7 @@ SOAK_SEED ?= $(shell shuf -n 1 -i 1000000-999999999)
 SOAK_PYTEST = HDFSD_SOAK_SEED=$(or $(HDFSD_SOAK_SEED),$(SOAK_SEED)) $(PYTEST) --timeout 3000
 PLANTED_FILES = $(sort $(call marked,planted) $(call marked,sim))
 PYTHON_CLUSTER_TESTS := tests/system/failover/test_failover.py tests/system/clients/test_hdfs_native.py
-PYTHON_TESTS := $(addprefix tests/unit/,wire editlog rpc namenode standby journal datanode) \
+PYTHON_TESTS := $(addprefix tests/unit/,protocol/wire protocol/rpc namenode journal datanode) \
   tests/golden tests/formats tests/system/failover/test_failover.py
 MUTANTS ?= 200
 APPS ?= tests/apps
@@ -290,41 +290,41 @@ soak: soak-setup $(APPLICATIONS)
 	$(BIN)/python -m tests.soak.run --minutes $(MINUTES) --seed $(SOAK_SEED) --make $(MAKE)
 
 sim: $(READY)
-	$(BIN)/hdfsd sim --seed $(FIRST_SEED) --seeds $(SEEDS) $(SIM)
+	$(BIN)/python -m simulator --seed $(FIRST_SEED) --seeds $(SEEDS) $(SIM)
 
 sim-part: $(READY)
-	$(BIN)/hdfsd sim --seed $(FIRST_SEED) --seeds $(CI_SEEDS) $(SIM)
+	$(BIN)/python -m simulator --seed $(FIRST_SEED) --seeds $(CI_SEEDS) $(SIM)
 
 sim-blocks: $(READY)
-	$(BIN)/hdfsd sim --world blocks --seed $(FIRST_SEED) --seeds $(BLOCK_SEEDS) $(SIM)
+	$(BIN)/python -m simulator --world blocks --seed $(FIRST_SEED) --seeds $(BLOCK_SEEDS) $(SIM)
 
 sim-pipelines: $(READY)
-	$(BIN)/hdfsd sim --world pipelines --seed $(FIRST_SEED) --seeds $(PIPELINE_SEEDS) $(SIM)
+	$(BIN)/python -m simulator --world pipelines --seed $(FIRST_SEED) --seeds $(PIPELINE_SEEDS) $(SIM)
 
 sim-quiet: $(READY)
 	$(BIN)/python -m tests.sim.quiet_days $(FIRST_SEED)
 
 sim-journal: $(READY)
-	$(BIN)/hdfsd sim --world journal --seed $(FIRST_SEED) --seeds $(JOURNAL_SEEDS) $(SIM)
-	$(BIN)/hdfsd sim --world majority --seed $(FIRST_SEED) --seeds $(MAJORITY_SEEDS) $(SIM)
+	$(BIN)/python -m simulator --world journal --seed $(FIRST_SEED) --seeds $(JOURNAL_SEEDS) $(SIM)
+	$(BIN)/python -m simulator --world majority --seed $(FIRST_SEED) --seeds $(MAJORITY_SEEDS) $(SIM)
 
 sim-members: $(READY)
-	$(BIN)/hdfsd sim --world members --seed $(FIRST_SEED) --seeds $(MEMBER_SEEDS) $(SIM)
-	$(BIN)/hdfsd sim --world names --seed $(FIRST_SEED) --seeds $(MEMBER_SEEDS) $(SIM)
-	$(BIN)/hdfsd sim --world cluster-members --seed $(FIRST_SEED) --seeds $(CLUSTER_MEMBER_SEEDS) $(SIM)
+	$(BIN)/python -m simulator --world members --seed $(FIRST_SEED) --seeds $(MEMBER_SEEDS) $(SIM)
+	$(BIN)/python -m simulator --world names --seed $(FIRST_SEED) --seeds $(MEMBER_SEEDS) $(SIM)
+	$(BIN)/python -m simulator --world cluster-members --seed $(FIRST_SEED) --seeds $(CLUSTER_MEMBER_SEEDS) $(SIM)
 
 sim-machines: $(READY)
-	$(BIN)/hdfsd sim --world machines --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
-	$(BIN)/hdfsd sim --world roles --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
-	$(BIN)/hdfsd sim --world repeats --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
-	$(BIN)/hdfsd sim --world dns --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
-	$(BIN)/hdfsd sim --world strangers --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
-	$(BIN)/hdfsd sim --world old-copies --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
-	$(BIN)/hdfsd sim --world ways-back --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
+	$(BIN)/python -m simulator --world machines --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
+	$(BIN)/python -m simulator --world roles --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
+	$(BIN)/python -m simulator --world repeats --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
+	$(BIN)/python -m simulator --world dns --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
+	$(BIN)/python -m simulator --world strangers --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
+	$(BIN)/python -m simulator --world old-copies --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
+	$(BIN)/python -m simulator --world ways-back --seed $(FIRST_SEED) --seeds $(MACHINE_SEEDS) $(SIM)
 
 sim-pairs: $(READY)
-	$(BIN)/hdfsd sim --pairs $(PAIRS) --seed $(FIRST_SEED) $(SIM)
-	$(BIN)/hdfsd sim --world members --pairs $(PAIRS) --seed $(FIRST_SEED) $(SIM)
+	$(BIN)/python -m simulator --pairs $(PAIRS) --seed $(FIRST_SEED) $(SIM)
+	$(BIN)/python -m simulator --world members --pairs $(PAIRS) --seed $(FIRST_SEED) $(SIM)
 
 campaigns: $(READY)
 	$(BIN)/python -m tests.campaigns.run --seed $(FIRST_SEED) --seeds $(CAMPAIGN_SEEDS) $(SIM)

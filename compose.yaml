@@ -2,7 +2,7 @@
 # Start it with `docker compose up --wait`. docs/users/containers.md explains how to connect.
 name: hdfsd
 
-# src/hdfsd/config/site_defaults.py has the source of these settings.
+# src/hdfsd/base/config/site_defaults.py has the source of these settings.
 x-settings: &settings
   CORE-SITE.XML_fs.defaultFS: hdfs://hdfsd
   CORE-SITE.XML_ha.zookeeper.quorum: zk1:2181,zk2:2181,zk3:2181

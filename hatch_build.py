@@ -1,4 +1,5 @@
-"""Compiles proto/ into hdfsd.wire.pb when the project is built or installed (decision D15).
+"""Compiles proto/ into hdfsd.protocol.wire.pb when the project is built or installed (decision
+D15).
 
 The extension in native/ is built if a Rust compiler can do so (D19). HDFSD_NATIVE=1 insists on it,
 HDFSD_NATIVE=0 leaves it out, and HDFSD_PLATFORM builds it for one of PLATFORMS.
@@ -25,11 +26,11 @@ PLATFORMS = {
 
 
 def compile_protos(root: pathlib.Path = ROOT) -> None:
-    """Writes *_pb2.py and *_pb2.pyi below src/hdfsd/wire/pb. Exits if protoc fails."""
+    """Writes *_pb2.py and *_pb2.pyi below src/hdfsd/protocol/wire/pb. Exits if protoc fails."""
     with tempfile.TemporaryDirectory() as scratch:
         out = pathlib.Path(scratch)
         _run_protoc(root, out)
-        (out / "hdfsd/wire/pb/__init__.py").write_text(
+        (out / "hdfsd/protocol/wire/pb/__init__.py").write_text(
             '"""Data. Generated from proto/; see hatch_build.py."""\n'
         )
         # Unchanged files are left alone, because running processes may be importing them.
@@ -100,7 +101,7 @@ class BuildHook(BuildHookInterface):
         add_extension(build_data, self.metadata.version, editable=version == "editable")
         if version != "editable":
             for path in ROOT.glob("monitoring/*"):
-                build_data["force_include"][str(path)] = f"hdfsd/deploy/share/{path.name}"
+                build_data["force_include"][str(path)] = f"hdfsd/tools/deploy/share/{path.name}"
         if os.environ.get("HDFSD_COMPILED") == "1":
             sys.stderr.write(
                 "HDFSD_COMPILED=1 is no longer needed: it does not change the build.\n"

@@ -42,7 +42,7 @@ from bench.rounds import journal_kinds
 from bench.servers.clusters import Installed
 from bench.servers.cpu_time import compiler_times, cpu_s, cpu_times, spent_s
 from hdfsd.io.files.direct_io import BLOCK_BYTES
-from hdfsd.minicluster.processes import pss_kib
+from hdfsd.testing.minicluster.processes import pss_kib
 from tests.interop import hadoop
 from tests.interop.journals import HADOOP, HDFSD, JournalNodes
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterable, Iterator
 
-from hdfsd.config.checks.review import GUARDED, Daemon
-from hdfsd.config.keys import HARMLESS, KEYS, OWN_KEYS, TYPES, Effect, Key
+from hdfsd.base.config.checks.review import GUARDED, Daemon
+from hdfsd.base.config.keys import HARMLESS, KEYS, OWN_KEYS, TYPES, Effect, Key
 
 INTRODUCTION = """\
 # Configuration

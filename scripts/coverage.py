@@ -16,31 +16,31 @@ from pathlib import Path
 
 import probes
 
+from hdfsd.base.config import fields as setting_values
+from hdfsd.base.config import keys as config_keys
+from hdfsd.base.config.settings import namenode as namenode_settings
+from hdfsd.base.config.settings import secondary as secondary_settings
 from hdfsd.base.missing_features import is_missing
 from hdfsd.cli.admin.haadmin import COMMANDS as HAADMIN_COMMANDS
 from hdfsd.cli.dfs.shell import COMMANDS as DFS_COMMANDS
 from hdfsd.cli.main import COMMANDS as MAIN_COMMANDS
-from hdfsd.config import fields as setting_values
-from hdfsd.config import keys as config_keys
-from hdfsd.config.settings import namenode as namenode_settings
-from hdfsd.config.settings import secondary as secondary_settings
-from hdfsd.editlog.codec import FIELDS
-from hdfsd.editlog.ops import (
+from hdfsd.daemons.web.webhdfs.operations import NAMES as WEBHDFS_NAMES
+from hdfsd.daemons.web.webhdfs.operations import OPERATIONS as WEBHDFS_OPERATIONS
+from hdfsd.journal.editlog.codec import FIELDS
+from hdfsd.journal.editlog.ops import (
     OP_CLASSES,
     OPCODES_OBSOLETE,
     EditOp,
     RollingUpgradeFinalizeOp,
     RollingUpgradeStartOp,
 )
-from hdfsd.image import save as image_save
-from hdfsd.image.sections import SUB_SECTIONS, WRITTEN_ORDER
-from hdfsd.namespace import apply
-from hdfsd.rpc.coverage import missing_of
-from hdfsd.rpc.server import handlers_of
-from hdfsd.web.webhdfs.operations import NAMES as WEBHDFS_NAMES
-from hdfsd.web.webhdfs.operations import OPERATIONS as WEBHDFS_OPERATIONS
-from hdfsd.wire import services as wire
-from hdfsd.wire.packets import Op
+from hdfsd.namenode.image import save as image_save
+from hdfsd.namenode.image.sections import SUB_SECTIONS, WRITTEN_ORDER
+from hdfsd.namenode.namespace import apply
+from hdfsd.protocol.rpc.coverage import missing_of
+from hdfsd.protocol.rpc.server import handlers_of
+from hdfsd.protocol.wire import services as wire
+from hdfsd.protocol.wire.packets import Op
 
 Row = tuple[str, ...]
 
@@ -50,7 +50,7 @@ OF_HADOOP = ("credential", "daemonlog", "distcp", "fs", "kerbname", "key", "kms"
 HELP_WORDS = ("help", "usage")
 """The words that the tools answer themselves, before they look up a command."""
 ROLES = {
-    "backupnode": "BackupNode",
+    "namenode.backupnode": "BackupNode",
     "namenode": "NameNode",
     "datanode": "DataNode",
     "journal": "JournalNode",

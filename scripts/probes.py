@@ -23,19 +23,20 @@ import hdfsd
 from hdfsd.base.command_syntax import Option
 from hdfsd.base.errors import HdfsdError, PeerError
 from hdfsd.cli.admin import haadmin
-from hdfsd.cli.common.paths_and_commands import Command, UsageError
 from hdfsd.cli.completion.command import syntax_of
 from hdfsd.cli.dfs.shell import COMMANDS as DFS_COMMANDS
 from hdfsd.datanode.data_port.xceiver import Xceiver
-from hdfsd.editlog.ops import EditOp
-from hdfsd.image import inodes, load_snapshots
-from hdfsd.image import load as image_load
-from hdfsd.rpc.meta import ProtocolMetaInfo
-from hdfsd.rpc.server import handlers_of
-from hdfsd.wire import services as wire
-from hdfsd.wire.packets import Op
+from hdfsd.journal.editlog.ops import EditOp
+from hdfsd.namenode.image import inodes, load_snapshots
+from hdfsd.namenode.image import load as image_load
+from hdfsd.protocol.rpc.meta import ProtocolMetaInfo
+from hdfsd.protocol.rpc.server import handlers_of
+from hdfsd.protocol.wire import services as wire
+from hdfsd.protocol.wire.packets import Op
+from hdfsd.tools.console.paths_and_commands import Command, UsageError
 
 SOURCE = Path(hdfsd.__file__).parent
+SEPARATE_PARTS = ("namenode.backupnode", "namenode.secondary", "journal.editlog")
 ARGUMENTS_MAX = 4
 """The most arguments that a command needs in order to get past the check of their number."""
 
@@ -61,7 +62,9 @@ def modules(*packages: str) -> Iterator[Path]:
 
 
 def package_of(path: Path) -> str:
-    return path.relative_to(SOURCE).parts[0]
+    """Returns a module's top package, or the part of it that counts separately."""
+    top, below, *_ = path.relative_to(SOURCE).parts
+    return f"{top}.{below}" if f"{top}.{below}" in SEPARATE_PARTS else top
 
 
 def _module_name(path: Path) -> str:
@@ -80,7 +83,7 @@ def served() -> Mapping[str, tuple[list[str], type[Any]]]:
     """
     found: dict[str, tuple[list[str], type[Any]]] = {}
     for path in modules():
-        if package_of(path) in ("wire", "rpc"):
+        if package_of(path) == "protocol":
             continue
         package = package_of(path)
         if package == "daemons":
@@ -193,7 +196,7 @@ def calls_outside(package: str) -> frozenset[str]:
 
 def is_issued(op: type[EditOp]) -> bool:
     """Returns whether any module creates such an operation."""
-    return op.__name__ in calls_outside("editlog")
+    return op.__name__ in calls_outside("journal.editlog")
 
 
 def section_uses(module: Path) -> Mapping[str, set[str]]:

@@ -8,9 +8,10 @@ from enum import Enum
 
 from hdfsd.datanode.replicas import replica
 from hdfsd.failover import elector
+from hdfsd.journal.quorum import takeover_machine
+from hdfsd.journal.rules import writer_state
 from hdfsd.namenode.ha import transition
-from hdfsd.quorum import takeover_machine, writer_state
-from hdfsd.rpc import connection
+from hdfsd.protocol.rpc import connection
 
 Edge = tuple[Enum | None, Enum | None, Enum]
 """A state, an event and the next state. None is the start, or an arrow without a label."""

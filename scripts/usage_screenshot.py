@@ -16,12 +16,12 @@ from playwright.sync_api import expect
 
 from bench.servers.single_namenode import HdfsdSide
 from hdfsd.base.ids import TxId
-from hdfsd.editlog import ops
-from hdfsd.editlog.files import md5_line, md5_name
-from hdfsd.image import sections
-from hdfsd.image.save import save
 from hdfsd.io.site import configuration_of
-from hdfsd.wire.messages import fsimage as pb
+from hdfsd.journal.editlog import ops
+from hdfsd.journal.editlog.files import md5_line, md5_name
+from hdfsd.namenode.image import sections
+from hdfsd.namenode.image.save import save
+from hdfsd.protocol.wire.messages import fsimage as pb
 from tests.support.real import browser
 from tests.support.usage_images import Planted
 

@@ -15,11 +15,11 @@ import hypothesis
 import pytest
 
 from hdfsd.base import native
-from hdfsd.config.sizes import OFF
+from hdfsd.base.config.sizes import OFF
 from hdfsd.io.process import code_copy
-from hdfsd.minicluster.realm import PACKAGES as KERBEROS_PACKAGES
-from hdfsd.minicluster.realm import Realm
 from hdfsd.testing import Cluster
+from hdfsd.testing.minicluster.realm import PACKAGES as KERBEROS_PACKAGES
+from hdfsd.testing.minicluster.realm import Realm
 from tests.support.real.directory import Directory, running_directory
 from tests.support.real.kdc import running_realm
 from tests.support.real.lease_servers import KUBERNETES_BIN

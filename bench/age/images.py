@@ -8,7 +8,7 @@ from statistics import median
 
 from bench.age.comparison import Comparison
 from bench.servers.single_namenode import HdfsdSide, Side
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.namenode.namespace.state.tree import Namespace
 from tests.support.aged.history import History
 from tests.support.aged.storage import write_images
 

@@ -18,12 +18,11 @@ from typing import Any, cast
 
 from bench.age.job_cost import JobCost, cost_of_call, cost_of_steps
 from bench.age.loop_cost import cost_on_loop
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.replicas.blocks import BlockSettings
+from hdfsd.base.config.settings.datanode import DataNodeSettings
+from hdfsd.base.config.sizes import ORDINARY
 from hdfsd.base.ids import BlockId, GenStamp, NamespaceInfo, NodeId, StorageInfo
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.replicas.blocks import BlockSettings
-from hdfsd.config.settings.datanode import DataNodeSettings
-from hdfsd.config.sizes import ORDINARY
 from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.actor import Actor
@@ -41,10 +40,11 @@ from hdfsd.io.clock import RealClock
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.io.process.gc_tuning import sparing_collector
 from hdfsd.io.randomness import RealDice
-from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.messages import datanode
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.namenode.blocks.manager import BlockManager
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.messages import datanode
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 VOLUMES, REPLICAS, FILES, PEERS = 12, 5_000_000, 20_000, 2_000
 FIRST_ID, ID_STEP, STAMP = 5 << 30, 1_001, GenStamp(6 << 30)

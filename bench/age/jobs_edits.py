@@ -16,26 +16,26 @@ from typing import Any
 from unittest.mock import patch
 
 from bench.age.job_cost import JobCost, cost_of_call
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.journalnode import JournalNodeSettings
+from hdfsd.base.config.settings.namenode import QuorumSettings
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, NamespaceInfo, StorageInfo, TxId
-from hdfsd.bookkeeper.ledger_store import LedgerStore
-from hdfsd.bookkeeper.segments import Segment
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.journalnode import JournalNodeSettings
-from hdfsd.config.settings.namenode import QuorumSettings
+from hdfsd.base.ports.znodes import Znode
+from hdfsd.base.storage.name_version import render_version
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.editlog import files
-from hdfsd.editlog.segment import empty_frames
-from hdfsd.journal import layout
-from hdfsd.journal.peers import Peer
-from hdfsd.journal.server import JournalNodeServer
-from hdfsd.journal.syncer import JournalSyncer, SyncOptions
+from hdfsd.daemons.web.daemons.journalnode_pages import JournalNodePages
+from hdfsd.journal.bookkeeper.ledger_store import LedgerStore
+from hdfsd.journal.bookkeeper.segments import Segment
+from hdfsd.journal.editlog import files
+from hdfsd.journal.editlog.segment import empty_frames
+from hdfsd.journal.node import layout
+from hdfsd.journal.node.peers import Peer
+from hdfsd.journal.node.server import JournalNodeServer
+from hdfsd.journal.node.syncer import JournalSyncer, SyncOptions
+from hdfsd.journal.quorum.channels import JournalChannels
+from hdfsd.journal.quorum.journal import QuorumJournal
+from hdfsd.journal.shared_dir.writer import DirectoryJournal
 from hdfsd.namenode.storage.name_directories import NameStorage, Retention
-from hdfsd.ports.znodes import Znode
-from hdfsd.quorum.channels import JournalChannels
-from hdfsd.quorum.journal import QuorumJournal
-from hdfsd.shared_dir.writer import DirectoryJournal
-from hdfsd.storage.name_version import render_version
-from hdfsd.web.daemons.journalnode_pages import JournalNodePages
 
 SEGMENTS = 100_000
 PURGED = 30

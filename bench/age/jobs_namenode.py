@@ -9,17 +9,17 @@ from functools import partial
 from bench.age.job_cost import JobCost, cost_of_call, cost_of_steps
 from bench.age.loop_cost import cost_on_loop
 from hdfsd.base.paths import ZONE_XATTR
+from hdfsd.base.ports.http import HttpRequest
 from hdfsd.base.tokens import DelegationKey, DelegationTokenIdentifier
-from hdfsd.blocks.datanode_totals import node_totals
-from hdfsd.blocks.events import WINDOW_MS
-from hdfsd.blocks.host_lists import HostEntry, HostLists
-from hdfsd.editlog import ops
-from hdfsd.editlog.ops import XATTR_RAW, CacheDirective, CachePool, XAttr
 from hdfsd.io.process.gc_tuning import sparing_collector
-from hdfsd.namespace.mutate.reencryption import next_zone
-from hdfsd.ports.http import HttpRequest
-from hdfsd.security.tokens.delegation import DAY_MS, RECENT_KEYS
-from hdfsd.wire.messages import hdfs
+from hdfsd.journal.editlog import ops
+from hdfsd.journal.editlog.ops import XATTR_RAW, CacheDirective, CachePool, XAttr
+from hdfsd.namenode.blocks.events import WINDOW_MS
+from hdfsd.namenode.blocks.host_lists import HostEntry, HostLists
+from hdfsd.namenode.blocks.summaries.datanode_totals import node_totals
+from hdfsd.namenode.namespace.mutate.reencryption import next_zone
+from hdfsd.protocol.security.tokens.delegation import DAY_MS, RECENT_KEYS
+from hdfsd.protocol.wire.messages import hdfs
 from tests.support.fakes.driven_namenode import DrivenNameNode
 from tests.support.fakes.small_namenode import CLIENT
 from tests.support.http_requests import nothing

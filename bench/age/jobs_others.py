@@ -11,17 +11,17 @@ from tempfile import TemporaryDirectory
 
 from bench.age.job_cost import JobCost, cost_of_call, cost_of_steps
 from bench.age.loop_cost import cost_on_loop
+from hdfsd.base.ports.key_provider import KeyOptions
+from hdfsd.daemons.web.namenode.beans.top_users import OP_TYPES, top_users
 from hdfsd.io.process.gc_tuning import sparing_collector
 from hdfsd.io.security.key_file import KeyFile
-from hdfsd.kms.keyring import Keyring
-from hdfsd.mirror.state import HOUR_MS, State
-from hdfsd.ports.key_provider import KeyOptions
-from hdfsd.rpc.call_counts import KEPT_MS, USERS_MAX, CallCounts
-from hdfsd.rpc.scheduling.priorities import Priorities, Served
-from hdfsd.rpc.scheduling.settings import DecaySettings
-from hdfsd.rpc.server import SCAN_S_MAX
-from hdfsd.security.tokens.delegation import DAY_MS, MemoryIssuer, TokenLifetimes
-from hdfsd.web.namenode.top_users import OP_TYPES, top_users
+from hdfsd.protocol.kms.keyring import Keyring
+from hdfsd.protocol.rpc.call_counts import KEPT_MS, USERS_MAX, CallCounts
+from hdfsd.protocol.rpc.scheduling.priorities import Priorities, Served
+from hdfsd.protocol.rpc.scheduling.settings import DecaySettings
+from hdfsd.protocol.rpc.server import SCAN_S_MAX
+from hdfsd.protocol.security.tokens.delegation import DAY_MS, MemoryIssuer, TokenLifetimes
+from hdfsd.tools.mirror.state import HOUR_MS, State
 
 
 def measure(scale: float = 1.0) -> Iterator[JobCost]:

@@ -25,17 +25,17 @@ from zlib import crc32
 
 import uvloop
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.namenode import QuorumSettings
 from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo, TxId
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.namenode import QuorumSettings
-from hdfsd.editlog.codec import encode
-from hdfsd.editlog.ops import MkdirOp, PermissionStatus
 from hdfsd.io.clock import RealClock
 from hdfsd.io.http.server_and_client import RealHttpClient
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
-from hdfsd.quorum.channels import JournalChannels
-from hdfsd.quorum.journal import QuorumJournal
+from hdfsd.journal.editlog.codec import encode
+from hdfsd.journal.editlog.ops import MkdirOp, PermissionStatus
+from hdfsd.journal.quorum.channels import JournalChannels
+from hdfsd.journal.quorum.journal import QuorumJournal
 
 NAMESPACE = NamespaceInfo(StorageInfo(-67, 4711, 1700000000000, "CID-bench"), "BP-1-127.0.0.1-1")
 FILL_BYTES = 1 << 20

@@ -20,8 +20,8 @@ from pathlib import Path
 
 from bench.clients.namenode_client import CLIENT_METHODS, Requests
 from bench.servers.cpu_time import cpu_s, main_thread_cpu_s
-from hdfsd.wire.messages import Message, acl, client_namenode, rpc_header
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.wire.messages import Message, acl, client_namenode, rpc_header
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 
 CALLER = Path(__file__).resolve().parents[1] / "caller"
 OPERATIONS = ("stat", "locations", "list", "mkdirs", "create", "delete", "prepare")

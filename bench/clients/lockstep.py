@@ -9,8 +9,8 @@ from itertools import count, cycle, islice
 
 from bench.clients.namenode_client import CLIENT_METHODS, Answer, Requests
 from hdfsd.base.ids import Address
-from hdfsd.wire.messages import Message
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.wire.messages import Message
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 
 CONNECTIONS = 24
 """This must exceed `rpc.shared_runs.UNGATHERED` by more than one. Otherwise the call with which the

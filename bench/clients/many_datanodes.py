@@ -25,9 +25,9 @@ from hdfsd.base.ids import Address, NamespaceInfo
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.reporter import encode_report
 from hdfsd.datanode.replicas.dataset import StorageUsage
-from hdfsd.wire.messages import Message, datanode, hdfs_server
-from hdfsd.wire.replica_state import ReplicaState
-from hdfsd.wire.services import DATANODE_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.messages import Message, datanode, hdfs_server
+from hdfsd.protocol.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.services import DATANODE_PROTOCOL, PROTOCOLS
 
 NODES, STORAGES, REPLICAS = 1000, 12, 3
 WARMUP_HEARTBEATS = 4

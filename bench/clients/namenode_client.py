@@ -14,9 +14,9 @@ from contextlib import closing
 from typing import Any, NamedTuple, cast
 
 from hdfsd.base.ids import Address
-from hdfsd.wire.framing import FrameReader, delimited, frame, read_delimited
-from hdfsd.wire.messages import Message, ha_service, ipc_connection_context, rpc_header
-from hdfsd.wire.services import CLIENT_PROTOCOL, HA_SERVICE_PROTOCOL, PROTOCOLS, Method
+from hdfsd.protocol.wire.framing import FrameReader, delimited, frame, read_delimited
+from hdfsd.protocol.wire.messages import Message, ha_service, ipc_connection_context, rpc_header
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, HA_SERVICE_PROTOCOL, PROTOCOLS, Method
 
 PREAMBLE = b"hrpc\x09\x00\x00"
 """The start of a connection: version 9, service class 0 and no authentication."""

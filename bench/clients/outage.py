@@ -10,7 +10,7 @@ from time import monotonic
 
 from bench.clients.namenode_client import CLIENT_METHODS, Connection, Refused
 from hdfsd.base.ids import Address
-from hdfsd.wire.messages import acl, client_namenode
+from hdfsd.protocol.wire.messages import acl, client_namenode
 
 BEFORE = 200
 """The number of acknowledged calls before the disturbance."""

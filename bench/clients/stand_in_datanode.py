@@ -14,8 +14,8 @@ import uuid
 from collections.abc import Sequence
 
 from bench.servers.many_files import BLOCK_FILE_BYTES, FIRST_BLOCK, FIRST_STAMP
+from hdfsd.base.config.settings.datanode import ActorSettings
 from hdfsd.base.ids import Address, Block, BlockId, GenStamp, NamespaceInfo, NodeId, TxId
-from hdfsd.config.settings.datanode import ActorSettings
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.datanode.namenodes.actor import Actor
@@ -26,10 +26,10 @@ from hdfsd.datanode.replicas.replica_cache import NoCache
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
 from hdfsd.io.process.logs import set_up_logging
 from hdfsd.io.site import current_user
-from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.messages import datanode, hdfs_server
-from hdfsd.wire.replica_state import ReplicaState
-from hdfsd.wire.services import DATANODE_PROTOCOL
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.messages import datanode, hdfs_server
+from hdfsd.protocol.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.services import DATANODE_PROTOCOL
 
 HOST = "127.0.0.1"
 FIRST_PORT = 40_000

@@ -13,9 +13,9 @@ from functools import cache
 from typing import Any, Self
 
 from bench.dense.messages import Fields, extended_block
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.messages import Message, data_transfer
-from hdfsd.wire.packets import Op, delimited, operation, packet_header
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.messages import Message, data_transfer
+from hdfsd.protocol.wire.packets import Op, delimited, operation, packet_header
 from tests.interop.hadoop import HOST
 
 TIMEOUT_S = 300

@@ -21,8 +21,8 @@ from bench.servers.single_namenode import PATIENCE_S
 from bench.warehouse.namenode import LOG4J
 from hdfsd.base.ids import Address, BlockId, GenStamp
 from hdfsd.datanode.replicas import layout
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.services import CLIENT_DATANODE_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.services import CLIENT_DATANODE_PROTOCOL, PROTOCOLS
 from tests.interop.hadoop import HOST
 from tests.support.real import rpc_calls
 from tests.support.real.probes import bean_at

@@ -12,10 +12,10 @@ from typing import Any
 
 from bench.dense.messages import CLUSTER, POOL, Fields
 from hdfsd.base.ids import Address
-from hdfsd.wire.framing import frame, read_delimited
-from hdfsd.wire.messages import rpc_header
-from hdfsd.wire.packets import delimited
-from hdfsd.wire.services import DATANODE_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.framing import frame, read_delimited
+from hdfsd.protocol.wire.messages import rpc_header
+from hdfsd.protocol.wire.packets import delimited
+from hdfsd.protocol.wire.services import DATANODE_PROTOCOL, PROTOCOLS
 from tests.interop.hadoop import HOST
 
 PREAMBLE_BYTES = 7

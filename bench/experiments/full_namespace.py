@@ -27,11 +27,11 @@ from bench.servers.clusters import HdfsdCluster
 from bench.servers.many_files import ManyFiles
 from bench.servers.single_namenode import HdfsdSide
 from hdfsd.base.ids import Address, TxId
-from hdfsd.editlog import files
-from hdfsd.image import sections
-from hdfsd.image.sections import ImageReader
+from hdfsd.journal.editlog import files
+from hdfsd.namenode.image import sections
+from hdfsd.namenode.image.sections import ImageReader
+from hdfsd.protocol.wire.messages import client_namenode, fsimage
 from hdfsd.testing.faults import ProcessFaults
-from hdfsd.wire.messages import client_namenode, fsimage
 from tests.support.real.probes import bean_at
 
 READY_S = 900.0

@@ -19,9 +19,9 @@ from bench.clients.outage import outage_s
 from bench.experiments.full_namespace import LargeCluster, stand_ins
 from bench.servers.many_files import PER_DIRECTORY, ManyFiles
 from hdfsd.base.ids import Address
-from hdfsd.wire.messages import Message, acl, hdfs
-from hdfsd.wire.messages import client_namenode as c
-from hdfsd.wire.services import HA_SERVICE_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.messages import Message, acl, hdfs
+from hdfsd.protocol.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.services import HA_SERVICE_PROTOCOL, PROTOCOLS
 
 PATIENCE_S = 900.0
 HEALTH_PAUSE_S = 0.01

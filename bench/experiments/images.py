@@ -16,13 +16,13 @@ from statistics import median
 from time import monotonic
 
 from bench.servers.many_files import ManyFiles
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.apply import apply
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
 from tests.interop import hadoop
 
 COMMANDS = {

@@ -25,7 +25,7 @@ from bench.report.figures import markdown
 from bench.servers.cpu_time import cpu_s
 from bench.servers.many_files import DIRECTORIES, ManyFiles
 from hdfsd.base.ids import Address
-from hdfsd.minicluster.processes import pss_kib
+from hdfsd.testing.minicluster.processes import pss_kib
 
 FILES = 30_000_000
 CHECKPOINT_EDITS = 200_000

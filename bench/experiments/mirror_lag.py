@@ -20,12 +20,12 @@ from bench.experiments.full_namespace import LargeCluster
 from bench.report import pages
 from bench.report.figures import markdown
 from bench.servers.many_files import ManyFiles
-from hdfsd.copying.places import Place
-from hdfsd.minicluster.processes import pss_kib
-from hdfsd.mirror.pairing import state_of
-from hdfsd.mirror.records import Records
-from hdfsd.mirror.state import State
-from hdfsd.mirror.target import now_ms
+from hdfsd.testing.minicluster.processes import pss_kib
+from hdfsd.tools.copying.places import Place
+from hdfsd.tools.mirror.pairing import state_of
+from hdfsd.tools.mirror.records import Records
+from hdfsd.tools.mirror.state import State
+from hdfsd.tools.mirror.target import now_ms
 from tests.support.real.commands import HDFSD
 from tests.support.real.trees import conf_for, root_of
 from tests.support.waiting import wait_for

@@ -16,15 +16,15 @@ from bench.experiments.images import COMMANDS, timed
 from bench.report import pages
 from bench.servers.single_namenode import HdfsdSide
 from hdfsd.base.ids import FIRST_BLOCK_ID, ROOT_INODE_ID
-from hdfsd.editlog.files import md5_line, md5_name
-from hdfsd.editlog.ops import ACL_GROUP, AclEntry
-from hdfsd.image import sections
-from hdfsd.image.packing import StringNumbers
-from hdfsd.image.sections import ImageReader, delimited
-from hdfsd.image.string_table import string_records
-from hdfsd.wire.integers import UINT64_MAX
-from hdfsd.wire.messages import fsimage as pb
-from hdfsd.wire.messages import hdfs
+from hdfsd.journal.editlog.files import md5_line, md5_name
+from hdfsd.journal.editlog.ops import ACL_GROUP, AclEntry
+from hdfsd.namenode.image import sections
+from hdfsd.namenode.image.packing import StringNumbers
+from hdfsd.namenode.image.sections import ImageReader, delimited
+from hdfsd.namenode.image.string_table import string_records
+from hdfsd.protocol.wire.integers import UINT64_MAX
+from hdfsd.protocol.wire.messages import fsimage as pb
+from hdfsd.protocol.wire.messages import hdfs
 
 TIME_SHARE_MAX = 0.2
 TOPS, OWNERS = 100, 50

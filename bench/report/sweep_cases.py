@@ -6,7 +6,7 @@ has their operations, and fails the case of a new method until it has one too.
 
 from __future__ import annotations
 
-from hdfsd.wire.methods import CLIENT, Access
+from hdfsd.protocol.wire.methods import CLIENT, Access
 
 ADMINISTRATIVE = (
     *("addCachePool", "getSlowDatanodeReport", "restoreFailedStorage", "setBalancerBandwidth"),

@@ -27,8 +27,8 @@ from bench.servers.featured_cluster import (
     featured_cluster,
 )
 from bench.servers.twin_cluster import USERS
-from hdfsd.wire.messages import Message
-from hdfsd.wire.services import Method
+from hdfsd.protocol.wire.messages import Message
+from hdfsd.protocol.wire.services import Method
 from tests.interop import hadoop
 from tests.interop.clusters import SingleCluster
 

@@ -25,8 +25,8 @@ from bench.servers.clusters import HdfsdCluster
 from bench.servers.cpu_time import cpu_s
 from bench.servers.zookeeper import zookeeper
 from hdfsd.base.ids import Address
-from hdfsd.minicluster.processes import pss_kib
-from hdfsd.minicluster.record import ClusterRecord
+from hdfsd.testing.minicluster.processes import pss_kib
+from hdfsd.testing.minicluster.record import ClusterRecord
 from tests.interop import hadoop
 from tests.interop.bookkeeper import bookkeeper, jars
 from tests.interop.clusters import SingleCluster

@@ -22,7 +22,7 @@ from bench.servers.cpu_time import cpu_s
 from bench.servers.many_files import ManyFiles
 from bench.servers.single_namenode import PATIENCE_S, Side
 from hdfsd.base.ids import Address
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 
 
 @contextmanager

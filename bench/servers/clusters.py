@@ -18,10 +18,10 @@ from hdfs_native import Client
 from bench.clients.namenode_client import Refused, ask, can_take_over, ha_state
 from bench.servers.single_namenode import java
 from hdfsd.base.ids import Address
-from hdfsd.minicluster.cluster import load
-from hdfsd.minicluster.processes import pss_kib
-from hdfsd.minicluster.record import ClusterRecord
-from hdfsd.wire.messages import acl, client_namenode
+from hdfsd.protocol.wire.messages import acl, client_namenode
+from hdfsd.testing.minicluster.cluster import load
+from hdfsd.testing.minicluster.processes import pss_kib
+from hdfsd.testing.minicluster.record import ClusterRecord
 from tests.interop import hadoop
 from tests.interop.clusters import MixedCluster
 from tests.support.real.commands import HDFSD

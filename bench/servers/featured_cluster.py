@@ -12,7 +12,7 @@ from bench.clients.load import CREATE
 from bench.clients.namenode_client import ask
 from bench.servers.clusters import Installed
 from bench.servers.twin_cluster import BLOCK_TOKENS, GROUP, GROUPS, audit_variables, plan_racks
-from hdfsd.wire.messages import Message, client_namenode, hdfs
+from hdfsd.protocol.wire.messages import Message, client_namenode, hdfs
 from tests.interop import hadoop
 from tests.interop.clusters import SingleCluster
 from tests.support.real.kms import Kms

@@ -13,8 +13,8 @@ import numpy as np
 
 from bench.clients.namenode_client import USER
 from hdfsd.base.ids import Block, BlockId, GenStamp, TxId
-from hdfsd.editlog import codec, files, ops, segment
-from hdfsd.editlog.ops import EditOp, PermissionStatus
+from hdfsd.journal.editlog import codec, files, ops, segment
+from hdfsd.journal.editlog.ops import EditOp, PermissionStatus
 
 PER_DIRECTORY = 1000
 FIRST_INODE, FIRST_BLOCK, FIRST_STAMP = 16386, 1073741825, 1001

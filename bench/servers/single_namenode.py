@@ -17,8 +17,8 @@ from typing import Self
 
 from bench.clients.namenode_client import CLIENT_METHODS, Connection, Refused
 from hdfsd.base.ids import Address
-from hdfsd.minicluster.processes import pss_kib
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.testing.minicluster.processes import pss_kib
 from tests.interop import hadoop
 
 PATIENCE_S = 900.0

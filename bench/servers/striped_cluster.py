@@ -17,9 +17,9 @@ from hdfs_native import Client
 from bench.clients.namenode_client import CLIENT_METHODS, ask
 from bench.servers.clusters import EQUAL_SETTINGS, JVM, Installed
 from bench.servers.cpu_time import compiler_times, cpu_times, spent_s
-from hdfsd.erasure.layout import BUILT_IN
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import hdfs
+from hdfsd.protocol.erasure.layout import BUILT_IN
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import hdfs
 from tests.interop import hadoop
 from tests.interop.clusters import SingleCluster
 from tests.interop.native_library import library_option

@@ -13,7 +13,7 @@ import pytest
 from bench.clients.java_client import JavaClient
 from bench.report.rows import JAVA_ROWS
 from bench.servers.cpu_time import compiler_times
-from hdfsd.minicluster.record import ClusterRecord
+from hdfsd.testing.minicluster.record import ClusterRecord
 
 pytestmark = pytest.mark.interop
 THREADS = 3

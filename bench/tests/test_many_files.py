@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from bench.servers.many_files import ManyFiles
-from hdfsd.editlog import codec, segment
+from hdfsd.journal.editlog import codec, segment
 
 
 @pytest.mark.parametrize("shape", [(1,), (2345, 3), (2345, 0, 777, 500), (2000, 0, 2000)])

@@ -8,8 +8,8 @@ from contextlib import closing
 
 from bench.clients.namenode_client import CLIENT_METHODS, Connection
 from hdfsd.base.ids import Address
-from hdfsd.wire.framing import delimited, frame
-from hdfsd.wire.messages import rpc_header
+from hdfsd.protocol.wire.framing import delimited, frame
+from hdfsd.protocol.wire.messages import rpc_header
 
 
 def test_a_call_is_cancelled_although_its_answer_arrives_at_that_moment() -> None:

@@ -21,7 +21,7 @@ from bench.report.main_table import MainTable
 from bench.report.rows import ALL_ROWS, COSTS
 from bench.servers.striped_cluster import require_isal
 from bench.servers.twin_cluster import require_libhadoop
-from hdfsd.erasure import kernels
+from hdfsd.protocol.erasure import kernels
 
 IMPORT_ALL = """
 import importlib, pkgutil, sys, bench

@@ -11,10 +11,10 @@ import pytest
 from bench.report.machine_facts import ROOT
 from bench.warehouse import table
 from bench.warehouse.history import SHAPES, History
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.base.config.settings.namespace import Limits
+from hdfsd.namenode.namespace.apply import apply
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
 
 
 @pytest.mark.parametrize("shape", SHAPES)

@@ -18,7 +18,7 @@ from bench.warehouse.datanodes import DataNode, ip_of
 from bench.warehouse.history import AREAS, DAYS, LOGS, RACK_NODES, RAW, REPLAYED, TOP, History
 from bench.warehouse.meter import ROUND_S, Meter
 from bench.warehouse.namenode import Standby
-from hdfsd.wire.services import HA_SERVICE_PROTOCOL, NAMENODE_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.services import HA_SERVICE_PROTOCOL, NAMENODE_PROTOCOL, PROTOCOLS
 
 REPORT_LEASES, WARMUP_HEARTBEATS, POLL_S = 6, 20, 0.25
 LACKING_SHARE = 0.12

@@ -22,9 +22,9 @@ from hdfsd.base.ids import Address
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.reporter import encode_report
 from hdfsd.datanode.replicas.dataset import StorageUsage
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import datanode
-from hdfsd.wire.services import DATANODE_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import datanode
+from hdfsd.protocol.wire.services import DATANODE_PROTOCOL, PROTOCOLS
 
 DISKS, HEARTBEAT_S = 12, 3
 SPREAD = 9973

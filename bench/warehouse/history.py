@@ -17,9 +17,9 @@ from itertools import chain
 from pathlib import Path
 
 from hdfsd.base.ids import FIRST_BLOCK_ID, ROOT_INODE_ID, Block, BlockId, GenStamp, InodeId
-from hdfsd.editlog import codec, files, ops, segment
-from hdfsd.erasure.layout import BUILT_IN
-from hdfsd.wire.messages import hdfs
+from hdfsd.journal.editlog import codec, files, ops, segment
+from hdfsd.protocol.erasure.layout import BUILT_IN
+from hdfsd.protocol.wire.messages import hdfs
 
 TOP, RAW, LOGS = "/warehouse", "/data/landing/ingest/raw", "/data/landing/ingest/logs"
 AREAS = (*(f"{TOP}/tablespace/hive/mart{number}.db" for number in range(8)), RAW, LOGS)

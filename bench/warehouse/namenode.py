@@ -17,7 +17,7 @@ from bench.servers.single_namenode import PATIENCE_S, HadoopSide, HdfsdSide, Sid
 from bench.warehouse.datanodes import ip_of
 from bench.warehouse.history import RACK_NODES, RACKS
 from hdfsd.io.process.limited_child import own_bytes
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 from tests.interop import hadoop
 
 SETTINGS = {

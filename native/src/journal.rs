@@ -1,4 +1,4 @@
-//! Reads a batch of edits for `journal.single_batches`. Twin: `journal.service`.
+//! Reads a batch of edits for `journal.node.single_batches`. Twin: `journal.node.service`.
 
 use prost::Message;
 use pyo3::prelude::*;
@@ -45,7 +45,7 @@ struct JournalId {
     name: Option<String>,
 }
 
-/// The id of the journal, a `journal.acceptor.BatchHead`, and the fields of an `Append`.
+/// The id of the journal, a `journal.node.acceptor.BatchHead`, and the fields of an `Append`.
 type Batch = (String, (u64, u64, i64, u64), (u64, u64, Vec<u8>));
 
 /// Returns the first call of the run, if it has the transactions that it announces (J5), and the

@@ -37,7 +37,7 @@ metadata: {name: site, namespace: hdfsd}
 data:
   # The DataNodes to decommission, separated by spaces.
   exclude: ""
-  # src/hdfsd/config/site_defaults.py has the source of these settings.
+  # src/hdfsd/base/config/site_defaults.py has the source of these settings.
   core-site.xml: |
     <configuration>
       <property><name>fs.defaultFS</name><value>hdfs://hdfsd</value></property>

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 
 SUFFIXES = ("NumOps", "NativeAnswered", "NativeDeclined")
 HEADER = ("method", "calls", "native", "declined", "not offered")

@@ -16,7 +16,7 @@ from typing import Any
 from xml.etree import ElementTree
 
 from hdfsd.base.errors import FileNotFound
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.apps.call_table import CallTable
 from tests.interop.hadoop import JVM, LOG4J, with_output_in
 from tests.support.real.files import files_in

@@ -30,7 +30,7 @@ from tests.campaigns.run import CAMPAIGNS, failure_of
 
 ROOT = Path(__file__).resolve().parents[2]
 SOURCE = ROOT / "src" / "hdfsd"
-PACKAGES = ("namespace", "blocks", "image", "standby", "namenode.state")
+PACKAGES = tuple(f"namenode.{one}" for one in ("namespace", "blocks", "image", "standby", "state"))
 GOAL_PERCENT = 95
 WORLDS = (
     "blocks",
@@ -98,7 +98,7 @@ def _directory_of(package: str) -> Path:
 
 
 def _failure_in_world(world: str, seed: int) -> str:
-    from hdfsd.cli import sim
+    from simulator import command as sim
 
     logging.disable(logging.CRITICAL)
     warnings.filterwarnings("ignore", message="coroutine .* was never awaited")

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
+from hdfsd.namenode.namespace.query import snapshot_changes, status
+from hdfsd.namenode.namespace.state import batch_freeing, removal
+from hdfsd.namenode.namespace.state.tables.inode import NO_ROW
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namespace.query import snapshot_changes, status
-from hdfsd.namespace.state import batch_freeing, removal
-from hdfsd.namespace.state.inode import NO_ROW
 from tests.campaigns import run
 from tests.sim.bug_search import FindBug
 

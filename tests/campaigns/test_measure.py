@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.cli import sim
+from simulator import command as sim
 from tests.campaigns import measure
 
 SIGN = """\

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from hdfsd.blocks import reconcile
-from hdfsd.blocks.datanodes import Scan, Storage
-from hdfsd.blocks.repair.surplus import Surplus
+from hdfsd.namenode.blocks import reconcile
+from hdfsd.namenode.blocks.datanodes import Scan, Storage
+from hdfsd.namenode.blocks.repair.surplus import Surplus
 from tests.campaigns.run import failure_of
 from tests.sim.bug_search import FindBug
 

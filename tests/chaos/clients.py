@@ -12,15 +12,15 @@ from typing import Any, TypeVar
 
 from hdfs_native import Client, WriteOptions
 
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.base.errors import FileAlreadyExists, FileNotFound, HdfsdError, RemoteFault
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.config.settings.client import ClientSettings
+from hdfsd.client.namenodes.proxy import NameNodeProxy
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.site import current_user, read_configuration
-from hdfsd.rpc.retry import Backoff
-from hdfsd.wire.messages import Message, acl, hdfs
-from hdfsd.wire.messages import client_namenode as pb
+from hdfsd.protocol.rpc.calling.retry import Backoff
+from hdfsd.protocol.wire.messages import Message, acl, hdfs
+from hdfsd.protocol.wire.messages import client_namenode as pb
 from tests.chaos.histories import DIRECTORY, NO_FILE, Kind, records_of
 
 T = TypeVar("T")

@@ -6,10 +6,10 @@ import hashlib
 from collections.abc import Iterator
 from pathlib import Path
 
-from hdfsd.editlog.codec import iter_ops
-from hdfsd.editlog.files import parse_segment
-from hdfsd.editlog.receipts import CallReader, Outcome
-from hdfsd.editlog.segment import read_header
+from hdfsd.journal.editlog.codec import iter_ops
+from hdfsd.journal.editlog.files import parse_segment
+from hdfsd.journal.editlog.receipts import CallReader, Outcome
+from hdfsd.journal.editlog.segment import read_header
 
 Copies = dict[str, dict[str, list[Path]]]
 """Segment name → digest of the content → files."""

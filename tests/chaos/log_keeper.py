@@ -21,21 +21,21 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import Address
 from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_reader import ALL, read_file
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.config.settings.client import ClientSettings
+from hdfsd.client.namenodes.proxy import NameNodeProxy
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.site import current_user, read_configuration
-from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.messages import Message
-from hdfsd.wire.messages import client_namenode as pb
-from hdfsd.wire.services import CLIENT_DATANODE_PROTOCOL
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.messages import Message
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.services import CLIENT_DATANODE_PROTOCOL
 from tests.chaos.clients import BACKOFF, BLOCK_BYTES, CALL_MS, MODE
 
 PAUSE_S = 0.2

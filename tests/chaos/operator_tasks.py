@@ -16,8 +16,8 @@ from concurrent.futures import Future
 from pathlib import Path
 from typing import TypeVar
 
-from hdfsd.cli.inspect.command_lines import RESTORED_ROLES
 from hdfsd.testing import Cluster
+from hdfsd.tools.console.command_lines import RESTORED_ROLES
 from tests.chaos.modelled_files import TOP
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.deployments import SingleSite

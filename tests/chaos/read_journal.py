@@ -9,13 +9,13 @@ import asyncio
 import sys
 from pathlib import Path
 
+from hdfsd.base.config.nameservices import local_namenode
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.ids import TxId
-from hdfsd.config.nameservices import local_namenode
-from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.namenode.name_directories import name_storage
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.editlog import files, segment
 from hdfsd.io.site import configuration_of, current_user, is_local_host
+from hdfsd.journal.editlog import files, segment
 from hdfsd.namenode.edits.shared_journal import open_journal
 
 

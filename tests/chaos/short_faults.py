@@ -15,7 +15,7 @@ from contextlib import contextmanager
 from signal import SIGCONT, SIGKILL, SIGSTOP, SIGTERM
 from typing import TypeVar
 
-from hdfsd.config.client_timeouts import RECOMMENDED
+from hdfsd.base.config.client_timeouts import RECOMMENDED
 from hdfsd.io.site import read_configuration
 from tests.chaos.java_clients import ACKNOWLEDGEMENTS, MACHINES, WRITERS, JavaClients
 from tests.interop.outages.causes import lose_power

@@ -116,13 +116,13 @@ def test_notes_are_read_back() -> None:
 # --- logs ---
 
 LOG = """\
-2026-11-28 04:00:00,000 INFO hdfsd.quorum.writer: epoch 4 established; newest segment: 1
+2026-11-28 04:00:00,000 INFO hdfsd.journal.quorum.writer: epoch 4 established; newest segment: 1
 2026-11-28 04:00:00,500 INFO hdfsd.namenode.ha.lifecycle: standby → active in 40 ms at txid 5: x 0
 Traceback (most recent call last):
 2026-11-28 04:00:09,000 INFO hdfsd.namenode.ha.lifecycle: active → standby in 40 ms at txid 9: x 0
-2026-11-28 04:01:00,000 INFO hdfsd.quorum.writer: epoch 6 established; newest segment: 9
+2026-11-28 04:01:00,000 INFO hdfsd.journal.quorum.writer: epoch 6 established; newest segment: 9
 2026-11-28 04:02:00,000 INFO hdfsd.namenode.ha.lifecycle: initializing → standby in 1 ms at txid 0
-2026-11-28 04:03:00,000 INFO hdfsd.quorum.writer: epoch 8 established; newest segment: 9
+2026-11-28 04:03:00,000 INFO hdfsd.journal.quorum.writer: epoch 8 established; newest segment: 9
 2026-11-28 04:03:01,000 INFO hdfsd.namenode.ha.lifecycle: standby → active in 40 ms at txid 5: x 0
 """
 BEGIN_S = 1795838400.0
@@ -139,7 +139,7 @@ def test_stints_are_read_from_a_log() -> None:
 
 def test_writers_on_other_journals_log_their_epoch_once() -> None:
     log = """\
-2026-11-28 04:00:00,000 INFO hdfsd.quorum.writer: epoch 4 established; newest segment: 1
+2026-11-28 04:00:00,000 INFO hdfsd.journal.quorum.writer: epoch 4 established; newest segment: 1
 2026-11-28 04:00:01,000 INFO hdfsd.namenode.ha.active_log: the journal is recovered: epoch 4, \
 last transaction 3
 2026-11-28 04:00:02,000 INFO hdfsd.namenode.ha.lifecycle: the journal is recovered: epoch 6, last \

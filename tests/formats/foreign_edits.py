@@ -10,11 +10,11 @@ import asyncio
 import sys
 from collections.abc import Iterator
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.ids import GenStamp, TxId
-from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.editlog import codec, ops
 from hdfsd.io.site import configuration_of, current_user, is_local_host
+from hdfsd.journal.editlog import codec, ops
 from hdfsd.namenode.edits.shared_journal import open_journal
 from hdfsd.namenode.storage.name_directories import NameStorage
 

@@ -18,8 +18,8 @@ from pathlib import Path
 
 from hdfsd.base.ids import Epoch
 from hdfsd.datanode.disk.list_file import ListFile
-from hdfsd.image.history import history_in
-from hdfsd.quorum.eras import era_at
+from hdfsd.journal.history.eras import era_at
+from hdfsd.namenode.history.image_history import history_in
 from hdfsd.testing import Cluster
 from tests.formats.make import HERE, pack
 from tests.support.waiting import wait_for

@@ -14,8 +14,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-from hdfsd.namenode.storage.divergence import decode_starts
-from hdfsd.storage.lineage import parse_lineage
+from hdfsd.journal.history.lineage import parse_lineage
+from hdfsd.namenode.history.divergence import decode_starts
 from hdfsd.testing import Cluster
 from tests.formats.make import HERE, pack
 from tests.support.real.deployments import SingleSite, must

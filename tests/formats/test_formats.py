@@ -15,20 +15,20 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog import codec, files, segment
-from hdfsd.editlog.ops import EditOp
+from hdfsd.base.ports.coordination import Breadcrumb
 from hdfsd.failover import target
-from hdfsd.image import sections
-from hdfsd.image.load import load
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
 from hdfsd.io.locks.file import FileLockCoordination
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.ports.coordination import Breadcrumb
+from hdfsd.journal.editlog import codec, files, segment
+from hdfsd.journal.editlog.ops import EditOp
+from hdfsd.namenode.image import sections
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.apply import apply
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
 from tests.formats import copies, damage, restores
 from tests.formats.features import ARCHIVE, FILES, POLICY, PORT_BASE
 from tests.support.archives import unpack

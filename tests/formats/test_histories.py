@@ -15,13 +15,13 @@ import pytest
 
 from hdfsd.base.ids import TxId
 from hdfsd.datanode.replicas.saved_list import SavedList
-from hdfsd.image.history import history_in
 from hdfsd.io.clock import RealClock
 from hdfsd.io.files.disk import RealDisk
-from hdfsd.journal.state import JournalState
-from hdfsd.journal.store import JournalStore
-from hdfsd.namespace.histories import History, Mark, mark_in
-from hdfsd.quorum.eras import era_at
+from hdfsd.journal.history.eras import era_at
+from hdfsd.journal.node.state import JournalState
+from hdfsd.journal.node.store import JournalStore
+from hdfsd.namenode.history.histories import History, Mark, mark_in
+from hdfsd.namenode.history.image_history import history_in
 from tests.formats.histories import (
     ARCHIVE,
     FACTS,

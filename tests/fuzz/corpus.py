@@ -6,9 +6,9 @@ import gzip
 from collections.abc import Iterator
 from pathlib import Path
 
-from hdfsd.rpc.client_connection import ClientConnection
-from hdfsd.wire.messages import qjournal
-from hdfsd.wire.services import PROTOCOLS, QJOURNAL_PROTOCOL
+from hdfsd.protocol.rpc.calling.client_connection import ClientConnection
+from hdfsd.protocol.wire.messages import qjournal
+from hdfsd.protocol.wire.services import PROTOCOLS, QJOURNAL_PROTOCOL
 from tests.fuzz import security_target
 
 FUZZ = Path(__file__).parent

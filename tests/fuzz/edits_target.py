@@ -8,9 +8,9 @@ from collections.abc import Sequence
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
-from hdfsd.editlog.codec import LAYOUT_WITH_LENGTH, decode_frame, encode, iter_ops
-from hdfsd.editlog.frames import FRAME_BYTES_MIN, FrameScanner
-from hdfsd.editlog.segment import read_header, scan
+from hdfsd.journal.editlog.codec import LAYOUT_WITH_LENGTH, decode_frame, encode, iter_ops
+from hdfsd.journal.editlog.frames import FRAME_BYTES_MIN, FrameScanner
+from hdfsd.journal.editlog.segment import read_header, scan
 
 HEAD = struct.Struct(">BIq")
 

@@ -17,14 +17,14 @@ from typing import Any
 
 from hdfsd.base.errors import ConnectFailed, HdfsdError, InvariantBroken
 from hdfsd.base.ids import Address
-from hdfsd.editlog.codec import encode
-from hdfsd.editlog.ops import StartLogSegmentOp
-from hdfsd.journal.node import JournalNode
-from hdfsd.journal.service import JournalService
-from hdfsd.rpc.client_connection import ClientConnection
-from hdfsd.rpc.server import RpcServer
-from hdfsd.wire.messages import Message, qjournal
-from hdfsd.wire.services import INTER_QJOURNAL_PROTOCOL, PROTOCOLS, QJOURNAL_PROTOCOL
+from hdfsd.journal.editlog.codec import encode
+from hdfsd.journal.editlog.ops import StartLogSegmentOp
+from hdfsd.journal.node.node import JournalNode
+from hdfsd.journal.node.service import JournalService
+from hdfsd.protocol.rpc.calling.client_connection import ClientConnection
+from hdfsd.protocol.rpc.server import RpcServer
+from hdfsd.protocol.wire.messages import Message, qjournal
+from hdfsd.protocol.wire.services import INTER_QJOURNAL_PROTOCOL, PROTOCOLS, QJOURNAL_PROTOCOL
 from tests.fuzz.memory_disk import MemoryDisk
 
 METHODS = PROTOCOLS[QJOURNAL_PROTOCOL].methods

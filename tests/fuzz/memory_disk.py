@@ -5,7 +5,7 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Iterator
 
-from hdfsd.ports.disk import BytesLike
+from hdfsd.base.ports.disk import BytesLike
 
 
 class MemoryFile:

@@ -20,9 +20,14 @@ from pathlib import Path
 FUZZ = Path(__file__).resolve().parent
 TARGETS = {name: f"tests.fuzz.{name}_target" for name in ("edits", "journal", "security")}
 INSTRUMENTED = {
-    "edits": ["hdfsd.editlog"],
-    "journal": ["hdfsd.journal", "hdfsd.rpc"],
-    "security": ["hdfsd.security", "hdfsd.rpc", "hdfsd.transfer", "hdfsd.wire.writables"],
+    "edits": ["hdfsd.journal.editlog"],
+    "journal": ["hdfsd.journal.node", "hdfsd.protocol.rpc"],
+    "security": [
+        "hdfsd.protocol.security",
+        "hdfsd.protocol.rpc",
+        "hdfsd.protocol.transfer",
+        "hdfsd.protocol.wire.writables",
+    ],
 }
 INPUT_BYTES_MAX = {"edits": 8192, "journal": 1024, "security": 2048}
 

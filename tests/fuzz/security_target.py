@@ -10,28 +10,33 @@ import base64
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 
+from hdfsd.base.config.protection.block_tokens import BlockTokenSettings
+from hdfsd.base.config.protection.security import Protection, SecuritySettings
+from hdfsd.base.config.replicas.data_port import DataPortSecurity
 from hdfsd.base.errors import ConfigError, RemoteFault
 from hdfsd.base.tokens import Token
-from hdfsd.config.protection.block_tokens import BlockTokenSettings
-from hdfsd.config.protection.security import Protection, SecuritySettings
-from hdfsd.config.replicas.data_port import DataPortSecurity
-from hdfsd.rpc.client_connection import ClientConnection
-from hdfsd.rpc.connection import ServerConnection
-from hdfsd.rpc.frames import SASL_OPENING
-from hdfsd.rpc.sasl_frames import SaslFrames
-from hdfsd.security import sasl
-from hdfsd.security.jaas import parse_jaas
-from hdfsd.security.mechanisms.digest_md5 import RPC, DigestClient, DigestServer, new_nonce
-from hdfsd.security.signed_cookie import CookieSigner
-from hdfsd.security.spnego import negotiate_token, without_secrets
-from hdfsd.security.tokens import encoding, token_files
-from hdfsd.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids
-from hdfsd.security.tokens.block_tokens import AccessMode, BlockTokenIdentifier
-from hdfsd.security.tokens.delegation import MemoryIssuer, TokenLifetimes, TokenRules
-from hdfsd.transfer.handshake import ClientHandshake, Credentials, SaslMessage, ServerHandshake
-from hdfsd.wire.framing import FRAME_BYTES_MAX, read_delimited
-from hdfsd.wire.messages import DecodeError
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.rpc.calling.client_connection import ClientConnection
+from hdfsd.protocol.rpc.connection import ServerConnection
+from hdfsd.protocol.rpc.frames import SASL_OPENING
+from hdfsd.protocol.rpc.sasl_frames import SaslFrames
+from hdfsd.protocol.security import sasl
+from hdfsd.protocol.security.jaas import parse_jaas
+from hdfsd.protocol.security.mechanisms.digest_md5 import RPC, DigestClient, DigestServer, new_nonce
+from hdfsd.protocol.security.signed_cookie import CookieSigner
+from hdfsd.protocol.security.spnego import negotiate_token, without_secrets
+from hdfsd.protocol.security.tokens import encoding, token_files
+from hdfsd.protocol.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode, BlockTokenIdentifier
+from hdfsd.protocol.security.tokens.delegation import MemoryIssuer, TokenLifetimes, TokenRules
+from hdfsd.protocol.transfer.handshake import (
+    ClientHandshake,
+    Credentials,
+    SaslMessage,
+    ServerHandshake,
+)
+from hdfsd.protocol.wire.framing import FRAME_BYTES_MAX, read_delimited
+from hdfsd.protocol.wire.messages import DecodeError
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 from tests.support.fakes.kerberos import FakeLogin, kerberos_handshake, wrapped
 
 LEVELS = tuple(Protection)

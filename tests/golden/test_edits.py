@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import CorruptData
-from hdfsd.editlog import codec, segment
-from hdfsd.editlog.ops import OP_CLASSES, AddOp
+from hdfsd.journal.editlog import codec, segment
+from hdfsd.journal.editlog.ops import OP_CLASSES, AddOp
 from tests.support.whole_steps import edits_document
 
 DATA = Path(__file__).parent / "data"

@@ -10,17 +10,17 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog import codec, files, segment
-from hdfsd.editlog.ops import MkdirOp
-from hdfsd.image import sections
-from hdfsd.image.load import load
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader, ImageReader
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state import usage
-from hdfsd.namespace.state.inode import ROOT, Permission
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.base.config.settings.namespace import Limits
+from hdfsd.journal.editlog import codec, files, segment
+from hdfsd.journal.editlog.ops import MkdirOp
+from hdfsd.namenode.image import sections
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader, ImageReader
+from hdfsd.namenode.namespace.apply import apply
+from hdfsd.namenode.namespace.state import usage
+from hdfsd.namenode.namespace.state.tables.inode import ROOT, Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
 from tests.interop.image_trees import shown
 from tests.support.image_records import records
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.fs.formats.detect import as_text
+from hdfsd.client.fs.formats.detect import as_text
 
 FILES = sorted((Path(__file__).parent / "data/sequence").glob("*.seq"))
 

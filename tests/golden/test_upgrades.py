@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.errors import HdfsdError
-from hdfsd.config.settings.namespace import Limits
 from hdfsd.daemons.namenode import daemon as namenode
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.image.load import load
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
 from tests.support.archives import unpack
 from tests.support.fakes.small_namenode import settings
 

@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.java.calendar import iso
-from hdfsd.image.sections import ImageReader
-from hdfsd.image.viewer.delimited import Columns, DelimitedText
-from hdfsd.image.viewer.from_xml import image
-from hdfsd.image.viewer.inode_paths import InodePaths
-from hdfsd.image.viewer.to_xml import document
+from hdfsd.namenode.image.sections import ImageReader
+from hdfsd.namenode.image.viewer.delimited import Columns, DelimitedText
+from hdfsd.namenode.image.viewer.from_xml import image
+from hdfsd.namenode.image.viewer.inode_paths import InodePaths
+from hdfsd.namenode.image.viewer.to_xml import document
 from tests.support.image_records import records
 
 DATA = Path(__file__).parent / "data"

@@ -243,7 +243,7 @@ def paths_in(value: Any, parent: str = "") -> Iterator[str]:
 
 def configuration_keys() -> Iterator[str]:
     """The keys that are obeyed, under present and former names."""
-    from hdfsd.config.keys import DEPRECATED, KEYS, Effect
+    from hdfsd.base.config.keys import DEPRECATED, KEYS, Effect
 
     yield from DEPRECATED
     yield from (name for name, key in KEYS.items() if key.effect is Effect.OBEYED)

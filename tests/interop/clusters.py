@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from functools import cached_property
 from pathlib import Path
 
-from hdfsd.editlog import files
+from hdfsd.journal.editlog import files
 from tests.interop.hadoop import (
     HADOOP,
     HDFSD,

@@ -10,17 +10,17 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog import codec, files, segment
-from hdfsd.editlog.ops import EditOp, EndLogSegmentOp, StartLogSegmentOp
-from hdfsd.image.load import load
-from hdfsd.image.sections import ImageHeader
-from hdfsd.namespace.query import status as query
-from hdfsd.namespace.state.inode import FILE, NO_ROW, Permission
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.journal.editlog import codec, files, segment
+from hdfsd.journal.editlog.ops import EditOp, EndLogSegmentOp, StartLogSegmentOp
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.query import status as query
+from hdfsd.namenode.namespace.state.tables.inode import FILE, NO_ROW, Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
 from tests.interop.clusters import SingleCluster
 from tests.interop.hadoop import HADOOP, Hadoop
 from tests.interop.snapshot_side import Side

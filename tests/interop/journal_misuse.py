@@ -18,7 +18,7 @@ from urllib.parse import quote
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo
-from hdfsd.wire.messages import qjournal
+from hdfsd.protocol.wire.messages import qjournal
 from tests.interop.journals import (
     NAMESPACE,
     RawWriter,

@@ -18,20 +18,20 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Protocol, TypeVar
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.namenode import QuorumSettings
 from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo, TxId
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.namenode import QuorumSettings
-from hdfsd.editlog.codec import encode, iter_ops
-from hdfsd.editlog.ops import MkdirOp, PermissionStatus
 from hdfsd.io.clock import RealClock
 from hdfsd.io.http.server_and_client import RealHttpClient
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
-from hdfsd.quorum.channels import JournalChannels
-from hdfsd.quorum.journal import QuorumJournal
-from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.messages import Message, hdfs_server, qjournal
-from hdfsd.wire.services import QJOURNAL_PROTOCOL
+from hdfsd.journal.editlog.codec import encode, iter_ops
+from hdfsd.journal.editlog.ops import MkdirOp, PermissionStatus
+from hdfsd.journal.quorum.channels import JournalChannels
+from hdfsd.journal.quorum.journal import QuorumJournal
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.messages import Message, hdfs_server, qjournal
+from hdfsd.protocol.wire.services import QJOURNAL_PROTOCOL
 from tests.interop.hadoop import HADOOP as HADOOP
 from tests.interop.hadoop import HDFSD as HDFSD
 from tests.interop.hadoop import Daemons, Hadoop, without_jars, write_conf

@@ -18,16 +18,16 @@ from typing import Any
 
 import hdfs_native
 
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.base.errors import HdfsdError, RemoteFault
 from hdfsd.base.ids import Address
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.config.settings.client import ClientSettings
+from hdfsd.client.namenodes.proxy import NameNodeProxy
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.site import current_user, read_configuration
-from hdfsd.rpc.retry import Backoff
-from hdfsd.wire.messages import acl, client_namenode, hdfs, xattr
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.rpc.calling.retry import Backoff
+from hdfsd.protocol.wire.messages import acl, client_namenode, hdfs, xattr
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 from tests.interop.snapshot_steps import Known, Step
 
 METHODS = PROTOCOLS[CLIENT_PROTOCOL].methods

@@ -5,7 +5,7 @@ from __future__ import annotations
 import http.client
 from pathlib import Path
 
-from hdfsd.config.settings.client import ClientSettings
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.io.site import read_configuration
 
 

@@ -7,14 +7,14 @@ from dataclasses import replace
 from typing import Any
 
 from hdfsd.base.ids import INVALID_TXID, Address, StorageInfo, TxId
-from hdfsd.journal import catchup
-from hdfsd.journal.acceptor import Acceptor
-from hdfsd.journal.effects import FetchSegment, InstallSynced, OpenSegment, Reply
-from hdfsd.journal.maintenance import FollowPeer, InstallSegment, MarkDiverged
-from hdfsd.journal.requests import Request, step
-from hdfsd.journal.state import JournalState, Segment
-from hdfsd.storage.journal_members import Membership
-from hdfsd.storage.lineage import UNKNOWN, Lineage, contradiction, diverged
+from hdfsd.journal.history.lineage import UNKNOWN, Lineage, contradiction, diverged
+from hdfsd.journal.node import catchup
+from hdfsd.journal.node.acceptor import Acceptor
+from hdfsd.journal.node.effects import FetchSegment, InstallSynced, OpenSegment, Reply
+from hdfsd.journal.node.maintenance import FollowPeer, InstallSegment, MarkDiverged
+from hdfsd.journal.node.requests import Request, step
+from hdfsd.journal.node.state import JournalState, Segment
+from hdfsd.journal.rules.members import Membership
 
 STORAGE = StorageInfo(-67, 7, 1, "CID")
 ADDRESSES = tuple(Address.parse(f"jn{number}:8485") for number in range(4))

@@ -14,16 +14,23 @@ from typing import Any
 
 from hdfsd.base.errors import InvariantBroken, QuorumLost
 from hdfsd.base.ids import Epoch, NodeId, TxId
-from hdfsd.editlog.codec import encode
-from hdfsd.editlog.ops import StartLogSegmentOp
-from hdfsd.journal.state import JournalState
-from hdfsd.quorum.takeover_machine import Step as Stage
-from hdfsd.quorum.takeover_machine import Takeover
-from hdfsd.quorum.tally import Tally, VoteResult
-from hdfsd.quorum.voters import Voters
-from hdfsd.storage.journal_members import Membership, attach, lineage_in, with_lineage
-from hdfsd.storage.lineage import UNKNOWN, Lineage, contradiction, foreign_timeline
-from hdfsd.wire.messages import Message, qjournal
+from hdfsd.journal.contact.tally import Tally, VoteResult
+from hdfsd.journal.editlog.codec import encode
+from hdfsd.journal.editlog.ops import StartLogSegmentOp
+from hdfsd.journal.history.lineage import (
+    UNKNOWN,
+    Lineage,
+    contradiction,
+    foreign_timeline,
+    lineage_in,
+    with_lineage,
+)
+from hdfsd.journal.node.state import JournalState
+from hdfsd.journal.quorum.takeover_machine import Step as Stage
+from hdfsd.journal.quorum.takeover_machine import Takeover
+from hdfsd.journal.rules.members import Membership, attach
+from hdfsd.journal.rules.voters import Voters
+from hdfsd.protocol.wire.messages import Message, qjournal
 from tests.model.real_node import ADDRESSES, STORAGE, Log, Node, describe_lineage, describe_log
 from tests.model.spin import Bounds, Rule, Step, Witness, describe
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from hdfsd.journal.acceptor import Acceptor
+from hdfsd.journal.node.acceptor import Acceptor
 from tests.model.replay import replay
 from tests.model.spin import Bounds, Property, Spin, Witness, describe
 

@@ -45,7 +45,7 @@ NOTICED = (
 
 
 def copy_checkout(copy: Path) -> None:
-    for folder in ("src", "tests"):
+    for folder in ("src", "simulator", "tests"):
         shutil.copytree(ROOT / folder, copy / folder, symlinks=True)
     shutil.copy(ROOT / "pyproject.toml", copy)
 

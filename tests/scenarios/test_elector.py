@@ -15,6 +15,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from hdfsd.base.ports.coordination import Breadcrumb
 from hdfsd.failover.elector import (
     ElectionAction,
     ElectionEffect,
@@ -23,7 +24,6 @@ from hdfsd.failover.elector import (
     EventKind,
     EventResult,
 )
-from hdfsd.ports.coordination import Breadcrumb
 
 SCENARIOS = sorted(Path(__file__).parent.joinpath("elector").glob("*.txt"))
 SEPARATOR = "----\n"

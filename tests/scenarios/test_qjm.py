@@ -28,10 +28,11 @@ import pytest
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import INVALID_TXID, Epoch, NodeId, StorageInfo, TxId
-from hdfsd.editlog.codec import encode
-from hdfsd.editlog.ops import StartLogSegmentOp
-from hdfsd.journal.acceptor import Acceptor
-from hdfsd.journal.effects import (
+from hdfsd.journal.contact.tally import majority
+from hdfsd.journal.editlog.codec import encode
+from hdfsd.journal.editlog.ops import StartLogSegmentOp
+from hdfsd.journal.node.acceptor import Acceptor
+from hdfsd.journal.node.effects import (
     Append,
     DropAccepted,
     Effect,
@@ -47,11 +48,11 @@ from hdfsd.journal.effects import (
     Reply,
     SetAside,
 )
-from hdfsd.journal.requests import step
-from hdfsd.journal.state import JournalState, Segment
-from hdfsd.quorum import recovery, writer_state
-from hdfsd.quorum.tally import majority
-from hdfsd.wire.messages import Message, hdfs_server, qjournal
+from hdfsd.journal.node.requests import step
+from hdfsd.journal.node.state import JournalState, Segment
+from hdfsd.journal.quorum import recovery
+from hdfsd.journal.rules import writer_state
+from hdfsd.protocol.wire.messages import Message, hdfs_server, qjournal
 
 DIRECTORY = Path(__file__).parent / "qjm"
 STORAGE = StorageInfo(-67, 7, 1, "CID")

@@ -19,7 +19,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.sim.seed_result import SeedResult
+from simulator.seed_result import SeedResult
 
 TABLE = Path(__file__).with_name("finding_seeds.tsv")
 """Each line has the name of a test and the seed that found its bug."""

@@ -5,14 +5,14 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.config.proxy_providers import Search
+from hdfsd.base.config.proxy_providers import Search
+from hdfsd.client.namenodes.proxy import NameNodeProxy
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.rpc.retry import Backoff
-from hdfsd.sim.cluster import Cluster
-from hdfsd.sim.ports.world import Process
-from hdfsd.sim.workload import proxy_of
-from hdfsd.wire.messages import acl, client_namenode
+from hdfsd.protocol.rpc.calling.retry import Backoff
+from hdfsd.protocol.wire.messages import acl, client_namenode
+from simulator.cluster import Cluster
+from simulator.ports.world import Process
+from simulator.workload import proxy_of
 
 MODE = acl.FsPermissionProto(perm=0o755)
 BACKOFF = Backoff(base_ms=20, max_ms=100, attempts_max=1_000)

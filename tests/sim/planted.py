@@ -19,19 +19,21 @@ import pytest
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import Epoch, TxId
-from hdfsd.editlog.ops import EditOp
+from hdfsd.base.ports.coordination import LockView
 from hdfsd.failover import elector, policy
 from hdfsd.failover.candidate import Candidate
 from hdfsd.failover.elector import ElectionEffect, ElectionEvent, EventKind
 from hdfsd.failover.namenode_control import NameNodeControl
 from hdfsd.failover.policy import Policy, PolicyDecision, ServiceState
-from hdfsd.image import load as image_load
-from hdfsd.journal.acceptor import Acceptor
-from hdfsd.journal.effects import Append
-from hdfsd.journal.journal import HostedJournal, Waits
-from hdfsd.journal.requests import REQUESTS
-from hdfsd.journal.state import Segment
-from hdfsd.journal.store import JournalStore
+from hdfsd.journal.editlog.ops import EditOp
+from hdfsd.journal.node.acceptor import Acceptor
+from hdfsd.journal.node.effects import Append
+from hdfsd.journal.node.journal import HostedJournal, Waits
+from hdfsd.journal.node.requests import REQUESTS
+from hdfsd.journal.node.state import Segment
+from hdfsd.journal.node.store import JournalStore
+from hdfsd.journal.quorum import recovery
+from hdfsd.journal.quorum.takeover_machine import Takeover
 from hdfsd.namenode import server
 from hdfsd.namenode.background.file_keys import FileKeys
 from hdfsd.namenode.edits.committer import Committer
@@ -42,14 +44,12 @@ from hdfsd.namenode.ha.lifecycle import Lifecycle
 from hdfsd.namenode.ha.observer_reads import ObserverReads
 from hdfsd.namenode.ha.takeover_wait import TakeoverWait, Verdict
 from hdfsd.namenode.ha.transition import Step
+from hdfsd.namenode.image import load as image_load
+from hdfsd.namenode.namespace.state import snapshot_history as history
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namespace.state import snapshot_history as history
-from hdfsd.ports.coordination import LockView
-from hdfsd.quorum import recovery
-from hdfsd.quorum.takeover_machine import Takeover
-from hdfsd.sim.ports.coordination import SimCoordination
+from simulator.ports.coordination import SimCoordination
 
 Plant = Callable[[pytest.MonkeyPatch], None]
 

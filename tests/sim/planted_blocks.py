@@ -11,17 +11,6 @@ from typing import Any
 from pytest import MonkeyPatch  # noqa: PT013
 
 from hdfsd.base.errors import CorruptData, ReplicaNotFound
-from hdfsd.blocks import decommission, reconcile
-from hdfsd.blocks.blockmap import CorruptReason
-from hdfsd.blocks.datanodes import DataNodeRegistry
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.blocks.manager_parts import suspicion
-from hdfsd.blocks.manager_parts.reports import ReplicaReports
-from hdfsd.blocks.manager_parts.status import BlockStatus
-from hdfsd.blocks.manager_parts.targets import WriteTargets
-from hdfsd.blocks.pacing.grants import RepairGrants
-from hdfsd.blocks.repair import removals
-from hdfsd.blocks.repair.redundancy import Redundancy
 from hdfsd.client import file_reader
 from hdfsd.client.block_writer import BlockWriter
 from hdfsd.datanode import services
@@ -37,17 +26,28 @@ from hdfsd.datanode.volumes import replica_map
 from hdfsd.datanode.volumes.local_recovery import LocalRecovery
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas
 from hdfsd.datanode.writes.pipeline import Hop
-from hdfsd.image.inodes import InodePacker
+from hdfsd.namenode.blocks import decommission, reconcile
+from hdfsd.namenode.blocks.blockmap import CorruptReason
+from hdfsd.namenode.blocks.datanodes import DataNodeRegistry
+from hdfsd.namenode.blocks.manager import BlockManager
+from hdfsd.namenode.blocks.manager_parts import suspicion
+from hdfsd.namenode.blocks.manager_parts.reports import ReplicaReports
+from hdfsd.namenode.blocks.manager_parts.status import BlockStatus
+from hdfsd.namenode.blocks.manager_parts.targets import WriteTargets
+from hdfsd.namenode.blocks.pacing.grants import RepairGrants
+from hdfsd.namenode.blocks.repair import removals
+from hdfsd.namenode.blocks.repair.redundancy import Redundancy
 from hdfsd.namenode.calls.block_access import BlockAccess
+from hdfsd.namenode.image.inodes import InodePacker
+from hdfsd.namenode.namespace import mutate
+from hdfsd.namenode.namespace.mutate import leases as mutate_leases
+from hdfsd.namenode.namespace.state import growing_copies, inode_records, usage
+from hdfsd.namenode.namespace.state.tables.inode import FileRow
 from hdfsd.namenode.services import datanode as datanode_service
 from hdfsd.namenode.services.client_reads import ClientReads
-from hdfsd.namespace import mutate
-from hdfsd.namespace.mutate import leases as mutate_leases
-from hdfsd.namespace.state import growing_copies, inode_records, usage
-from hdfsd.namespace.state.inode import FileRow
-from hdfsd.security.tokens import block_keys
-from hdfsd.wire.packets import NOTICE_SEQNO, Ack
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.security.tokens import block_keys
+from hdfsd.protocol.wire.packets import NOTICE_SEQNO, Ack
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 
 def wrap(patch: MonkeyPatch, owner: Any, name: str, wrapper: Callable[..., Any]) -> None:

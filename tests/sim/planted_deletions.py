@@ -6,10 +6,10 @@ from typing import Any
 
 from pytest import MonkeyPatch  # noqa: PT013
 
-from hdfsd.blocks.manager_parts.edits import BlockEdits
-from hdfsd.blocks.packed_deletions import PackedDeletions
-from hdfsd.namespace.state import batch_freeing, removal
-from hdfsd.namespace.state.snapshot_history import Freed
+from hdfsd.namenode.blocks.manager_parts.edits import BlockEdits
+from hdfsd.namenode.blocks.queues.packed_deletions import PackedDeletions
+from hdfsd.namenode.namespace.state import batch_freeing, removal
+from hdfsd.namenode.namespace.state.snapshot_history import Freed
 from tests.sim.planted_blocks import wrap
 
 # ---- the block layer

@@ -8,13 +8,13 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import IOFault
-from hdfsd.editlog import segment_end
-from hdfsd.journal import inventory, stored_segments
-from hdfsd.journal.download import Downloader
-from hdfsd.journal.inventory_file import InventoryFile
-from hdfsd.journal.store import JournalStore
-from hdfsd.quorum import recovery
-from hdfsd.sim.ports.file_pages import File
+from hdfsd.journal.editlog import segment_end
+from hdfsd.journal.node import inventory, stored_segments
+from hdfsd.journal.node.download import Downloader
+from hdfsd.journal.node.inventory_file import InventoryFile
+from hdfsd.journal.node.store import JournalStore
+from hdfsd.journal.quorum import recovery
+from simulator.ports.file_pages import File
 
 
 async def _do_nothing(*_: Any) -> None:

@@ -7,14 +7,14 @@ from typing import Any
 
 from pytest import MonkeyPatch  # noqa: PT013
 
-from hdfsd.blocks.manager_parts import recoveries, reports
-from hdfsd.blocks.placement.choice import Placement
-from hdfsd.blocks.repair.removals import Removals
-from hdfsd.blocks.striped.census import Census
-from hdfsd.blocks.striped.repairs import GroupRepairs
-from hdfsd.blocks.striped.spread import Spread
 from hdfsd.datanode.copies.unit_reader import UnitDecoder
 from hdfsd.datanode.namenodes import recoverer
+from hdfsd.namenode.blocks.manager_parts import recoveries, reports
+from hdfsd.namenode.blocks.placement.choice import Placement
+from hdfsd.namenode.blocks.repair.removals import Removals
+from hdfsd.namenode.blocks.striped.census import Census
+from hdfsd.namenode.blocks.striped.repairs import GroupRepairs
+from hdfsd.namenode.blocks.striped.spread import Spread
 from tests.sim.planted_blocks import wrap
 
 

@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 
-from hdfsd.editlog.ops import EditOp
-from hdfsd.editlog.receipts import CallReader, Outcome, Receipt, receipt_in
+from hdfsd.journal.editlog.ops import EditOp
+from hdfsd.journal.editlog.receipts import CallReader, Outcome, Receipt, receipt_in
 from hdfsd.namenode.calls import native_calls
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.ha.follower import Follower
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.rpc.runs import NONE_ANSWERED
+from hdfsd.protocol.rpc.runs import NONE_ANSWERED
 
 
 def _without_the_extension(patch: pytest.MonkeyPatch) -> None:

@@ -18,22 +18,22 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.ids import TxId
-from hdfsd.blocks.manager_parts.suspicion import Suspicion
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.config.sizes import ORDINARY, Sizes
-from hdfsd.editlog import files, segment
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
-from hdfsd.journal.acceptor import Acceptor
-from hdfsd.journal.layout import COMMITTED_TXID
+from hdfsd.base.ports.disk import SPARE_BYTES
+from hdfsd.client.namenodes.proxy import NameNodeProxy
+from hdfsd.journal.editlog import files, segment
+from hdfsd.journal.node.acceptor import Acceptor
+from hdfsd.journal.node.layout import COMMITTED_TXID
+from hdfsd.namenode.blocks.manager_parts.suspicion import Suspicion
 from hdfsd.namenode.edits import committer
-from hdfsd.ports.disk import SPARE_BYTES
-from hdfsd.sim.cluster import INFO, JOURNAL_DIR, JOURNALNODES, Cluster
-from hdfsd.sim.ports.disk import SimDisk
-from hdfsd.sim.ports.file_pages import File
-from hdfsd.sim.ports.world import SimWorld
-from hdfsd.wire.messages import client_namenode as pb
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from simulator.cluster import INFO, JOURNAL_DIR, JOURNALNODES, Cluster
+from simulator.ports.disk import SimDisk
+from simulator.ports.file_pages import File
+from simulator.ports.world import SimWorld
 from tests.sim import one_client
 
 HOUR_S, ROLLS_PER_HOUR, CHECKPOINT_HOURS, POLL_MS = 3_600, 3, 6, 1_800_000
@@ -126,10 +126,10 @@ class QuietCluster:
         self._hours = 0
         patch.setattr(committer, "CONFIRM_MS", POLL_MS)
         patch.setattr(Suspicion, "check_ms", POLL_MS)
-        patch.setattr("hdfsd.editlog.segment.PREALLOCATION_BYTES", 512)
+        patch.setattr("hdfsd.journal.editlog.segment.PREALLOCATION_BYTES", 512)
         # Pings and the search for idle connections would be most of the remaining events.
-        patch.setattr("hdfsd.rpc.server.RpcServer._schedule_idle_scan", lambda _: None)
-        patch.setattr("hdfsd.rpc.client._Link._schedule_ping", lambda _: None)
+        patch.setattr("hdfsd.protocol.rpc.server.RpcServer._schedule_idle_scan", lambda _: None)
+        patch.setattr("hdfsd.protocol.rpc.calling.client._Link._schedule_ping", lambda _: None)
         self._count_results(patch, SimDisk, "list")
         self._count_results(patch, Acceptor, "manifest")
 

@@ -10,13 +10,13 @@ from typing import Any
 from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.file_reader import ALL, read_file
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.sim.blocks.client import BlockClient
-from hdfsd.sim.blocks.cluster import BlockCluster
-from hdfsd.sim.blocks.seeds import OPTIONS
-from hdfsd.sim.blocks.system import simulated_system
-from hdfsd.sim.ports.world import Process, SimWorld
-from hdfsd.wire.messages import acl
-from hdfsd.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.messages import acl
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from simulator.blocks.client import BlockClient
+from simulator.blocks.cluster import BlockCluster
+from simulator.blocks.seeds import OPTIONS
+from simulator.blocks.system import simulated_system
+from simulator.ports.world import Process, SimWorld
 
 DATA = bytes(range(250)) * 8
 

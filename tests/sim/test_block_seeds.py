@@ -11,15 +11,15 @@ from functools import partial
 import pytest
 
 from hdfsd.datanode.disk import replica_files as files
-from hdfsd.sim.blocks.backlog import BACKLOG
-from hdfsd.sim.blocks.faults import (
+from simulator.blocks.backlog import BACKLOG
+from simulator.blocks.faults import (
     BLACKOUT_AFTER_FLUSH,
     KILL_RACK,
     ROLLING_RESTART,
     ROLLING_STOP,
     SPOIL_OPEN_REPLICAS,
 )
-from hdfsd.sim.blocks.seeds import run_seed
+from simulator.blocks.seeds import run_seed
 from tests.sim import planted_blocks as bugs
 from tests.sim import planted_deletions as deletions
 from tests.sim.bug_search import FindBug, must_reach

@@ -8,11 +8,11 @@ from functools import partial
 
 import pytest
 
-from hdfsd.client.proxy import NameNodeProxy
+from hdfsd.client.namenodes.proxy import NameNodeProxy
 from hdfsd.namenode.background import retry_cache_loader
-from hdfsd.sim.cluster import Cluster
-from hdfsd.sim.ports.world import SimWorld
-from hdfsd.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from simulator.cluster import Cluster
+from simulator.ports.world import SimWorld
 from tests.sim.one_client import QUICK, creation, run, settled
 
 pytestmark = pytest.mark.sim

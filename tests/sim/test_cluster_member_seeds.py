@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from hdfsd.quorum.reader import QuorumReader
-from hdfsd.sim.cluster_member_seeds import KINDS, run_seed
+from hdfsd.journal.quorum.reader import QuorumReader
+from simulator.worlds.cluster_member_seeds import KINDS, run_seed
 from tests.sim import planted
 from tests.sim.bug_search import FindBug
 from tests.sim.test_member_seeds import skip_the_joint_state, switch_without_the_last_segment

@@ -8,18 +8,18 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.sizes import Sizes
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.config.sizes import Sizes
 from hdfsd.datanode.namenodes.actor import Actor
 from hdfsd.datanode.replicas import layout
 from hdfsd.datanode.replicas.columns import ReplicaListing
-from hdfsd.sim.blocks.client import BlockClient
-from hdfsd.sim.blocks.cluster import BlockCluster
-from hdfsd.sim.blocks.system import simulated_system
-from hdfsd.sim.ports.file_calls import FileCalls
-from hdfsd.sim.ports.world import Process, SimWorld
-from hdfsd.wire.messages import client_datanode
-from hdfsd.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.messages import client_datanode
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from simulator.blocks.client import BlockClient
+from simulator.blocks.cluster import BlockCluster
+from simulator.blocks.system import simulated_system
+from simulator.ports.file_calls import FileCalls
+from simulator.ports.world import Process, SimWorld
 
 pytestmark = pytest.mark.sim
 

@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 
-from hdfsd.ports.shared_files import Refresh, Rename, Step
-from hdfsd.shared_dir import recovery as directory_recovery
-from hdfsd.shared_dir.writer import DirectoryJournal
-from hdfsd.sim.directory_seeds import FAULTS, DirectoryRun, draw, run_seed
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.sim.ports.world import SimWorld
+from hdfsd.base.ports.shared_files import Refresh, Rename, Step
+from hdfsd.journal.shared_dir import recovery as directory_recovery
+from hdfsd.journal.shared_dir.writer import DirectoryJournal
+from simulator.ports.randomness import SimDice
+from simulator.ports.world import SimWorld
+from simulator.worlds.directory_seeds import FAULTS, DirectoryRun, draw, run_seed
 from tests.sim import planted
 from tests.sim.bug_search import FindBug
 

@@ -6,7 +6,7 @@ import pytest
 
 from hdfsd.failover import calls
 from hdfsd.namenode.services import ha
-from hdfsd.sim.dns_seeds import run_seed
+from simulator.worlds.dns_seeds import run_seed
 from tests.sim.bug_search import FindBug
 from tests.sim.planted import Plant
 from tests.soak.seeds import soak_after

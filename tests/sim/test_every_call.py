@@ -1,4 +1,5 @@
-"""A fault at every call of a writer and its successor. For all pairs: `hdfsd sim --pairs`."""
+"""A fault at every call of a writer and its successor. For all pairs: `python -m simulator
+--pairs`."""
 
 from __future__ import annotations
 
@@ -6,9 +7,9 @@ from collections import Counter
 
 import pytest
 
-from hdfsd.sim import every_call
-from hdfsd.sim.every_call import CALLS, FaultPoint, run, singles
-from hdfsd.sim.journals import JOURNALS
+from simulator.journals import JOURNALS
+from simulator.worlds import every_call
+from simulator.worlds.every_call import CALLS, FaultPoint, run, singles
 from tests.sim import planted
 
 pytestmark = pytest.mark.sim

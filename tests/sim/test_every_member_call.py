@@ -1,4 +1,5 @@
-"""Faults at the calls of a change of JournalNodes. For all: `hdfsd sim --world members --pairs`."""
+"""Faults at the calls of a change of JournalNodes. For all: `python -m simulator --world members
+--pairs`."""
 
 from __future__ import annotations
 
@@ -6,9 +7,9 @@ from itertools import islice
 
 import pytest
 
-from hdfsd.quorum.member_record import MemberRecord
-from hdfsd.sim.every_call import FaultPoint
-from hdfsd.sim.every_member_call import MemberChangeRun, pairs, run, singles
+from hdfsd.journal.quorum.member_record import MemberRecord
+from simulator.worlds.every_call import FaultPoint
+from simulator.worlds.every_member_call import MemberChangeRun, pairs, run, singles
 
 pytestmark = pytest.mark.sim
 

@@ -6,13 +6,13 @@ import asyncio
 
 import pytest
 
+from hdfsd.base.config.second_replica import SECOND_REPLICA_KEY
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.config.second_replica import SECOND_REPLICA_KEY
-from hdfsd.sim.blocks.client import BlockClient
-from hdfsd.sim.blocks.cluster import BlockCluster
-from hdfsd.sim.blocks.system import simulated_system
-from hdfsd.sim.ports.world import Process, SimWorld
-from hdfsd.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from simulator.blocks.client import BlockClient
+from simulator.blocks.cluster import BlockCluster
+from simulator.blocks.system import simulated_system
+from simulator.ports.world import Process, SimWorld
 
 pytestmark = pytest.mark.sim
 

@@ -13,17 +13,17 @@ from itertools import pairwise
 
 import pytest
 
-from hdfsd.blocks.repair.copy_orders import CopyOrders
 from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.sim.blocks.checks import BlockChecker
-from hdfsd.sim.blocks.client import BlockClient
-from hdfsd.sim.blocks.cluster import VOLUMES, BlockCluster
-from hdfsd.sim.blocks.hardware import Hardware
-from hdfsd.sim.blocks.system import simulated_system
-from hdfsd.sim.ports.world import Process, SimWorld
-from hdfsd.sim.workload import MODE
-from hdfsd.wire.messages import client_namenode as pb
+from hdfsd.namenode.blocks.repair.copy_orders import CopyOrders
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from simulator.blocks.checks import BlockChecker
+from simulator.blocks.client import BlockClient
+from simulator.blocks.cluster import VOLUMES, BlockCluster
+from simulator.blocks.hardware import Hardware
+from simulator.blocks.system import simulated_system
+from simulator.ports.world import Process, SimWorld
+from simulator.workload import MODE
 
 pytestmark = pytest.mark.sim
 

@@ -9,9 +9,9 @@ from functools import partial
 
 import pytest
 
-from hdfsd.sim.blocks.faults import SPOIL_UNIT
-from hdfsd.sim.blocks.group_checks import GroupChecker
-from hdfsd.sim.blocks.seeds import run_seed
+from simulator.blocks.faults import SPOIL_UNIT
+from simulator.blocks.group_checks import GroupChecker
+from simulator.blocks.seeds import run_seed
 from tests.sim import planted_groups as bugs
 from tests.sim.bug_search import FindBug, must_reach
 from tests.sim.planted import Plant

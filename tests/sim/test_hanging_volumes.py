@@ -13,24 +13,24 @@ from typing import Any
 import pytest
 from greenlet import getcurrent
 
+from hdfsd.base.config.client_timeouts import RECOMMENDED
 from hdfsd.base.errors import HdfsdError
 from hdfsd.client import file_reader
 from hdfsd.client.block_writer import BlockWriter
 from hdfsd.client.file_reader import ALL, WHOLE, BlockReader
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.pipeline import PipelineFailed
-from hdfsd.config.client_timeouts import RECOMMENDED
 from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas import hang_rules
 from hdfsd.datanode.transfer.waiting_writers import DueReply
 from hdfsd.datanode.volumes.replica_map import ReplicaMap
 from hdfsd.datanode.writes.block_write import BlockWrite
-from hdfsd.sim.blocks.client import BlockClient
-from hdfsd.sim.blocks.cluster import VOLUMES, BlockCluster
-from hdfsd.sim.blocks.system import simulated_system
-from hdfsd.sim.ports.file_calls import FileCalls
-from hdfsd.sim.ports.world import Process, SimWorld
-from hdfsd.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from simulator.blocks.client import BlockClient
+from simulator.blocks.cluster import VOLUMES, BlockCluster
+from simulator.blocks.system import simulated_system
+from simulator.ports.file_calls import FileCalls
+from simulator.ports.world import Process, SimWorld
 from tests.soak.seeds import soak_after
 
 pytestmark = pytest.mark.sim

@@ -10,11 +10,11 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import FileNotFound, StandbyError
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.sim.cluster import Cluster
-from hdfsd.sim.ports.network import NetworkFaults
-from hdfsd.sim.ports.world import Process, SimWorld
-from hdfsd.wire.messages import client_namenode
+from hdfsd.client.namenodes.proxy import NameNodeProxy
+from hdfsd.protocol.wire.messages import client_namenode
+from simulator.cluster import Cluster
+from simulator.ports.network import NetworkFaults
+from simulator.ports.world import Process, SimWorld
 from tests.sim import planted
 from tests.sim.one_client import MODE, QUICK, run, settled
 

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.sim.journal_seeds import DISK_SEEDS, FAULTS, JournalRun, draw, run_seed
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.sim.ports.world import SimWorld
+from simulator.ports.randomness import SimDice
+from simulator.ports.world import SimWorld
+from simulator.worlds.journal_seeds import DISK_SEEDS, FAULTS, JournalRun, draw, run_seed
 from tests.sim import planted, planted_disks
 from tests.sim.bug_search import FindBug
 

@@ -6,9 +6,9 @@ from collections.abc import Callable
 
 import pytest
 
-from hdfsd.blocks.datanodes import DataNode
-from hdfsd.blocks.manager_parts.lifecycle import BlockLifecycle
-from hdfsd.wire.messages import client_namenode as pb
+from hdfsd.namenode.blocks.datanodes import DataNode
+from hdfsd.namenode.blocks.manager_parts.lifecycle import BlockLifecycle
+from hdfsd.protocol.wire.messages import client_namenode as pb
 from tests.sim.scripted_cluster import DATA, Stage, play
 
 pytestmark = pytest.mark.sim

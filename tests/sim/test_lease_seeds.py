@@ -14,13 +14,13 @@ from typing import Any, TypeVar
 import pytest
 
 from hdfsd.base.errors import OutcomeUnknown
+from hdfsd.base.ports.lease_store import Record, Stored
 from hdfsd.failover.candidate import Candidate
 from hdfsd.failover.leases.coordination import LeaseCoordination
 from hdfsd.failover.leases.observer import LeaseObserver
-from hdfsd.ports.lease_store import Record, Stored
-from hdfsd.sim.ports.clock import SimClock
-from hdfsd.sim.ports.loop import SimLoop
-from hdfsd.sim.ports.randomness import SimDice
+from simulator.ports.clock import SimClock
+from simulator.ports.loop import SimLoop
+from simulator.ports.randomness import SimDice
 from tests.sim.bug_search import FindBug
 
 pytestmark = pytest.mark.sim

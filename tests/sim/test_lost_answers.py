@@ -14,11 +14,11 @@ from typing import Any
 
 import pytest
 
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.config.proxy_providers import Search
-from hdfsd.sim.cluster import Cluster
-from hdfsd.sim.ports.world import SimWorld
-from hdfsd.wire.messages import client_namenode, xattr
+from hdfsd.base.config.proxy_providers import Search
+from hdfsd.client.namenodes.proxy import NameNodeProxy
+from hdfsd.protocol.wire.messages import client_namenode, xattr
+from simulator.cluster import Cluster
+from simulator.ports.world import SimWorld
 from tests.sim.one_client import MODE, QUICK, creation, run, settled
 
 pytestmark = pytest.mark.sim

@@ -8,15 +8,15 @@ from typing import Any
 
 import pytest
 
-from hdfsd.config.settings.locks import CONFIRMED_MS
+from hdfsd.base.config.settings.locks import CONFIRMED_MS
 from hdfsd.failover.controller import FailoverController
 from hdfsd.failover.takeover import loss_rule, rule, watch
+from hdfsd.journal.rules.voters import Voters
 from hdfsd.namenode.edits.committer import Committer
 from hdfsd.namenode.edits.lagging_edits import LaggingEdits, Step
-from hdfsd.quorum.voters import Voters
-from hdfsd.sim.machine_seeds import run_seed
-from hdfsd.sim.ports.coordination import LockService, SimCoordination
-from hdfsd.sim.ports.disk import SimDisk, SimFile
+from simulator.ports.coordination import LockService, SimCoordination
+from simulator.ports.disk import SimDisk, SimFile
+from simulator.worlds.machine_seeds import run_seed
 from tests.sim import planted
 from tests.sim.bug_search import FindBug
 from tests.soak.seeds import soak_after

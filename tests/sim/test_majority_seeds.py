@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.deadlines import TICK_MS
-from hdfsd.journal.journal import HostedJournal
-from hdfsd.quorum import channel, reader, takeover_machine
-from hdfsd.quorum.channels import Repeatable
-from hdfsd.quorum.writer import QuorumWriter
-from hdfsd.rpc.client import ClientLimits
-from hdfsd.sim.majority_seeds import run_seed
+from hdfsd.journal.node.journal import HostedJournal
+from hdfsd.journal.quorum import channel, reader, takeover_machine
+from hdfsd.journal.quorum.channels import Repeatable
+from hdfsd.journal.quorum.writer import QuorumWriter
+from hdfsd.protocol.rpc.calling.client import ClientLimits
+from simulator.worlds.majority_seeds import run_seed
 from tests.sim import planted
 from tests.sim.bug_search import FindBug
 

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from hdfsd.journal.acceptor import Acceptor
-from hdfsd.quorum.channels import KnownMembers
-from hdfsd.quorum.member_change import _Change
-from hdfsd.quorum.member_record import MemberRecord
-from hdfsd.sim.member_seeds import run_seed
+from hdfsd.journal.node.acceptor import Acceptor
+from hdfsd.journal.quorum.channels import KnownMembers
+from hdfsd.journal.quorum.member_change import _Change
+from hdfsd.journal.quorum.member_record import MemberRecord
+from simulator.worlds.member_seeds import run_seed
 from tests.sim import planted
 from tests.sim.bug_search import FindBug
 

@@ -8,12 +8,12 @@ from dataclasses import replace
 
 import pytest
 
-from hdfsd.config.nameservices import JournalAddress
-from hdfsd.journal.acceptor import Acceptor
-from hdfsd.quorum import seats
-from hdfsd.quorum.channels import JournalChannels
-from hdfsd.sim.journals import Journals
-from hdfsd.sim.name_seeds import NamedJournals, run_seed
+from hdfsd.base.config.nameservices import JournalAddress
+from hdfsd.journal.node.acceptor import Acceptor
+from hdfsd.journal.quorum.channels import JournalChannels
+from hdfsd.journal.rules import seats
+from simulator.journals import Journals
+from simulator.worlds.name_seeds import NamedJournals, run_seed
 from tests.sim import planted
 from tests.sim.bug_search import FindBug
 

@@ -10,12 +10,12 @@ import pytest
 
 from hdfsd.base.errors import ConnectFailed, WrongHost
 from hdfsd.failover.calls import RequestSource, RpcClients
-from hdfsd.failover.fence_methods import parse_methods
-from hdfsd.failover.fencing import Fencer, FencingFailed, FencingPlan, FencingPorts
+from hdfsd.failover.fence.fence_methods import parse_methods
+from hdfsd.failover.fence.fencing import Fencer, FencingFailed, FencingPlan, FencingPorts
 from hdfsd.failover.policy import ServiceState
-from hdfsd.sim.cluster import USER
-from hdfsd.sim.ports.world import Process
-from hdfsd.wire.extension_ids import EXPLAIN
+from hdfsd.protocol.wire.extension_ids import EXPLAIN
+from simulator.cluster import USER
+from simulator.ports.world import Process
 from tests.support.fakes.small_cluster import SmallCluster
 
 pytestmark = pytest.mark.sim

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.namenode.edits import known_lineage
-from hdfsd.quorum import takeover
-from hdfsd.sim.old_copy_seeds import run_seed
-from hdfsd.storage import lineage
+from hdfsd.journal.history import lineage
+from hdfsd.journal.quorum import takeover
+from hdfsd.namenode.history import known_lineage
+from simulator.worlds.old_copy_seeds import run_seed
 from tests.sim.bug_search import FindBug, Plant
 
 pytestmark = pytest.mark.sim

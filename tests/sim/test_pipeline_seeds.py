@@ -6,10 +6,10 @@ from functools import partial
 
 import pytest
 
-from hdfsd.blocks.manager_parts.second_replica import SecondReplica
 from hdfsd.datanode.transfer.witnesses import Witnesses
 from hdfsd.datanode.volumes import open_replicas
-from hdfsd.sim.pipeline_seeds import CUT, KILL, PAUSE, run_seed
+from hdfsd.namenode.blocks.manager_parts.second_replica import SecondReplica
+from simulator.worlds.pipeline_seeds import CUT, KILL, PAUSE, run_seed
 from tests.sim.bug_search import FindBug
 from tests.sim.planted import Plant
 

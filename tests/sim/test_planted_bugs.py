@@ -11,8 +11,8 @@ from functools import partial
 
 import pytest
 
-from hdfsd.sim.cluster_seeds import draw, run_seed
-from hdfsd.sim.ports.randomness import SimDice
+from simulator.ports.randomness import SimDice
+from simulator.worlds.cluster_seeds import draw, run_seed
 from tests.sim import planted
 from tests.sim.bug_search import FindBug
 

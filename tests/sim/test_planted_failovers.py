@@ -11,9 +11,9 @@ from functools import partial
 
 import pytest
 
-from hdfsd.sim.cluster_faults import FORCED
-from hdfsd.sim.cluster_seeds import FENCING, draw, run_seed
-from hdfsd.sim.ports.randomness import SimDice
+from simulator.cluster_faults import FORCED
+from simulator.ports.randomness import SimDice
+from simulator.worlds.cluster_seeds import FENCING, draw, run_seed
 from tests.sim import planted
 from tests.sim.bug_search import FindBug
 

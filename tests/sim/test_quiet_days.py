@@ -6,8 +6,8 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from hdfsd.config.sizes import Sizes
-from hdfsd.journal.syncer import JournalSyncer
+from hdfsd.base.config.sizes import Sizes
+from hdfsd.journal.node.syncer import JournalSyncer
 from hdfsd.namenode.edits.committer import Committer
 from tests.sim.planted import Plant
 from tests.sim.quiet_days import QuietCluster

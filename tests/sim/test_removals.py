@@ -6,12 +6,12 @@ from collections.abc import Callable
 
 import pytest
 
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.config.sizes import ORDINARY
+from hdfsd.base.config.sizes import ORDINARY
+from hdfsd.client.namenodes.proxy import NameNodeProxy
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.sim.cluster import Cluster
-from hdfsd.sim.ports.world import SimWorld
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.messages import client_namenode as c
+from simulator.cluster import Cluster
+from simulator.ports.world import SimWorld
 from tests.sim.one_client import MODE, QUICK, creation, run, settled, states
 
 pytestmark = pytest.mark.sim

@@ -6,9 +6,9 @@ from functools import partial
 
 import pytest
 
-from hdfsd.sim.repeats.seeds import run_seed
-from hdfsd.sim.repeats.stories import STORIES
-from hdfsd.wire.methods import CLIENT, Category, Memory
+from hdfsd.protocol.wire.methods import CLIENT, Category, Memory
+from simulator.repeats.seeds import run_seed
+from simulator.repeats.stories import STORIES
 from tests.sim import planted_repeats as planted
 from tests.sim.bug_search import FindBug
 from tests.sim.planted import Plant

@@ -10,7 +10,7 @@ import pytest
 from hdfsd.base import native
 from tests.support.block_ways import History
 from tests.support.restated_rules import unreached
-from tests.unit.blocks.columns.test_reported import compare_decoders
+from tests.unit.namenode.blocks.columns.test_reported import compare_decoders
 
 pytestmark = pytest.mark.sim
 

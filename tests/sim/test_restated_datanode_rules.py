@@ -20,8 +20,8 @@ from unittest.mock import Mock, patch
 import pytest
 
 from hdfsd.base import native
+from hdfsd.base.config.replicas.data_port import DataPortSecurity
 from hdfsd.base.errors import HdfsdError
-from hdfsd.config.replicas.data_port import DataPortSecurity
 from hdfsd.datanode.data_port.native_reads import Grants
 from hdfsd.datanode.data_port.xceiver import Xceiver
 from hdfsd.datanode.disk.replica_loader import load_finalized
@@ -29,10 +29,10 @@ from hdfsd.datanode.short_circuit.operations import DomainOperations, DomainStre
 from hdfsd.datanode.short_circuit.segments import Segments
 from hdfsd.datanode.transfer.peers import Peers
 from hdfsd.datanode.writes import native_relay
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.messages import data_transfer as pb
-from hdfsd.wire.packets import (
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.messages import data_transfer as pb
+from hdfsd.protocol.wire.packets import (
     NOTICE_SEQNO,
     Op,
     Status,

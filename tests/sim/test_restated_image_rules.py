@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from hdfsd.config.sizes import ORDINARY
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.base.config.sizes import ORDINARY
+from hdfsd.namenode.namespace.state.tree import Namespace
+from simulator.ports.randomness import SimDice
 from tests.campaigns.images.damaged_images import check_load
 from tests.campaigns.images.loads import SINGLE_RECORDS, saved
 from tests.campaigns.images.namespaces import draw_sample

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import HadoopIllegalArgument, RemoteFault
-from hdfsd.namespace.mutate import names
+from hdfsd.namenode.namespace.mutate import names
 from tests.conftest import ROOT
 from tests.support import twin_seeds
 from tests.support.branch_tracing import BranchTracer, has_conditions
@@ -30,12 +30,16 @@ RULES = tuple(
     str(SOURCES / place)
     for place in (
         *(
-            "namespace/mutate",
-            "namespace/checks",
-            "namespace/query/status.py",
-            "namespace/apply.py",
+            "namenode/namespace/mutate",
+            "namenode/namespace/checks",
+            "namenode/namespace/query/status.py",
+            "namenode/namespace/apply.py",
         ),
-        *("namespace/edit_paths.py", "namenode/services", "blocks/manager_parts/locations.py"),
+        *(
+            "namenode/namespace/edit_paths.py",
+            "namenode/services",
+            "namenode/blocks/manager_parts/locations.py",
+        ),
     )
 )
 """In these places, each function with a condition needs a mark if the extension bypasses it."""

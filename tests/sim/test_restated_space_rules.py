@@ -8,16 +8,16 @@ from unittest.mock import patch
 
 import pytest
 
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.config.sizes import ORDINARY, Sizes
-from hdfsd.editlog import ops
+from hdfsd.base.config.settings.namespace import Limits
+from hdfsd.base.config.sizes import ORDINARY, Sizes
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.namespace.apply import apply, free_next
+from hdfsd.namenode.namespace.query.status import content_summary
+from hdfsd.namenode.namespace.state import removal, usage
+from hdfsd.namenode.namespace.state.effects import BlocksRemoved
+from hdfsd.namenode.namespace.state.tables.inode import ROOT, Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
 from hdfsd.namenode.state import state
-from hdfsd.namespace.apply import apply, free_next
-from hdfsd.namespace.query.status import content_summary
-from hdfsd.namespace.state import removal, usage
-from hdfsd.namespace.state.effects import BlocksRemoved
-from hdfsd.namespace.state.inode import ROOT, Permission
-from hdfsd.namespace.state.tree import Namespace
 from tests.support.random_features import FeatureWalk
 from tests.support.random_snapshots import OWNER
 from tests.support.restated_rules import unreached

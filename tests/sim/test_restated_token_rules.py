@@ -14,18 +14,18 @@ from hdfsd.base import native
 from hdfsd.base.errors import InvalidToken
 from hdfsd.base.tokens import Token
 from hdfsd.datanode.transfer.op_rights import check_request
-from hdfsd.security.tokens import block_keys, block_tokens
-from hdfsd.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids
-from hdfsd.security.tokens.block_tokens import (
+from hdfsd.protocol.security.tokens import block_keys, block_tokens
+from hdfsd.protocol.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids
+from hdfsd.protocol.security.tokens.block_tokens import (
     IDENTIFIER_BYTES_MAX,
     KIND,
     AccessMode,
     BlockTokenIdentifier,
 )
-from hdfsd.security.tokens.encoding import to_proto
-from hdfsd.wire.messages import data_transfer as pb
-from hdfsd.wire.messages import hdfs
-from hdfsd.wire.packets import Op, delimited
+from hdfsd.protocol.security.tokens.encoding import to_proto
+from hdfsd.protocol.wire.messages import data_transfer as pb
+from hdfsd.protocol.wire.messages import hdfs
+from hdfsd.protocol.wire.packets import Op, delimited
 from tests.support.fakes.token_cluster import BLOCK_ID, POOL, TOKENS
 from tests.support.restated_checks import cut, damaged, require_agreement
 from tests.support.write_requests import new_block_request

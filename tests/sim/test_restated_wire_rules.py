@@ -15,18 +15,18 @@ import pytest
 
 from hdfsd.base import native
 from hdfsd.io.files.disk import RealFile
-from hdfsd.rpc.client_connection import TOO_LATE, ClientConnection
-from hdfsd.rpc.connection import COPIED_BYTES_MAX, RequestHeader, ServerConnection
-from hdfsd.rpc.frames import ResponseHeader
-from hdfsd.wire.checksum import _FOLDED_BYTES_MIN, ChecksumType, ChunkChecksum
-from hdfsd.wire.crc_folding import FOLDED_CHUNK_BYTES_MAX
-from hdfsd.wire.framing import delimited, frame
-from hdfsd.wire.messages import qjournal
+from hdfsd.protocol.rpc.calling.client_connection import TOO_LATE, ClientConnection
+from hdfsd.protocol.rpc.connection import COPIED_BYTES_MAX, RequestHeader, ServerConnection
+from hdfsd.protocol.rpc.frames import ResponseHeader
+from hdfsd.protocol.wire.checksum import _FOLDED_BYTES_MIN, ChecksumType, ChunkChecksum
+from hdfsd.protocol.wire.crc_folding import FOLDED_CHUNK_BYTES_MAX
+from hdfsd.protocol.wire.framing import delimited, frame
+from hdfsd.protocol.wire.messages import qjournal
 from tests.support import edit_frames
 from tests.support.restated_checks import cut, damaged, require_agreement
-from tests.unit.journal.test_single_batches import STORIES, Call, batch, info, play
-from tests.unit.rpc.test_connection import CLIENT_ID, GET_FILE_INFO, OPENING
-from tests.unit.transfer.test_replica_reads import PACKETS, packet, received
+from tests.unit.journal.node.test_single_batches import STORIES, Call, batch, info, play
+from tests.unit.protocol.rpc.test_connection import CLIENT_ID, GET_FILE_INFO, OPENING
+from tests.unit.protocol.transfer.test_replica_reads import PACKETS, packet, received
 
 pytestmark = [pytest.mark.sim, pytest.mark.usefixtures("extension")]
 

@@ -12,20 +12,20 @@ import pytest
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import TxId
-from hdfsd.blocks.manager_parts.locations import BlockLocations
 from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
-from hdfsd.metadata_backup.growing_blocks import ask_for_promise
-from hdfsd.metadata_backup.manifest import SavedNamespace
-from hdfsd.metadata_backup.restored_files import journal_files, name_files
 from hdfsd.namenode.background import monitors
+from hdfsd.namenode.blocks.manager_parts.locations import BlockLocations
 from hdfsd.namenode.ha import follower
-from hdfsd.namenode.state import discarded_history
-from hdfsd.sim.cluster import INFO, JOURNAL_DIR, USER
-from hdfsd.sim.ports.world import Process
-from hdfsd.wire.messages import client_namenode as pb
+from hdfsd.namenode.history import discarded_history
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from hdfsd.tools.backup.growing_blocks import ask_for_promise
+from hdfsd.tools.backup.manifest import SavedNamespace
+from hdfsd.tools.backup.restored_files import journal_files, name_files
+from simulator.cluster import INFO, JOURNAL_DIR, USER
+from simulator.ports.world import Process
 from tests.sim.scripted_cluster import DATA, Stage, play
 
 pytestmark = pytest.mark.sim

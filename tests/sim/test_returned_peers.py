@@ -7,13 +7,13 @@ import math
 
 import pytest
 
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.quorum.stalls import StallWatch
-from hdfsd.sim.cluster import Cluster
-from hdfsd.sim.ports.world import SimWorld
-from hdfsd.transfer import link_renewal
-from hdfsd.transfer.stuck_links import StuckLinkRule
-from hdfsd.wire.messages import client_namenode
+from hdfsd.client.namenodes.proxy import NameNodeProxy
+from hdfsd.journal.quorum.stalls import StallWatch
+from hdfsd.protocol.transfer import link_renewal
+from hdfsd.protocol.transfer.stuck_links import StuckLinkRule
+from hdfsd.protocol.wire.messages import client_namenode
+from simulator.cluster import Cluster
+from simulator.ports.world import SimWorld
 from tests.sim.one_client import MODE, run, settled
 
 pytestmark = pytest.mark.sim

@@ -6,12 +6,12 @@ from collections.abc import Callable
 
 import pytest
 
-from hdfsd.blocks.repair.removals import Removals
 from hdfsd.datanode.volumes.duplicates import DuplicateCleaner
-from hdfsd.sim.blocks.checks import BlockChecker
-from hdfsd.sim.blocks.cluster import VOLUMES
-from hdfsd.sim.blocks.seeds import RARE_SCANS, run_seed
-from hdfsd.wire.messages import client_namenode as pb
+from hdfsd.namenode.blocks.repair.removals import Removals
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from simulator.blocks.checks import BlockChecker
+from simulator.blocks.cluster import VOLUMES
+from simulator.blocks.seeds import RARE_SCANS, run_seed
 from tests.sim.scripted_cluster import DATA, Stage, play
 
 pytestmark = pytest.mark.sim

@@ -10,8 +10,8 @@ from hdfsd.failover.readiness import JoinDecision
 from hdfsd.namenode.ha import active_log, lifecycle
 from hdfsd.namenode.ha.current_reads import CurrentReads
 from hdfsd.namenode.services.ha import HaService
-from hdfsd.rpc.terms import Terms
-from hdfsd.sim.role_seeds import run_seed
+from hdfsd.protocol.rpc.late_calls.terms import Terms
+from simulator.worlds.role_seeds import run_seed
 from tests.sim.bug_search import FindBug
 from tests.sim.planted import Plant, go_on_whoever_wrote_meanwhile
 from tests.soak.seeds import soak_after

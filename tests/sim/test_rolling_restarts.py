@@ -6,10 +6,10 @@ import asyncio
 
 import pytest
 
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.sim.cluster import Cluster
-from hdfsd.sim.ports.world import SimWorld
-from hdfsd.wire.messages import client_namenode
+from hdfsd.client.namenodes.proxy import NameNodeProxy
+from hdfsd.protocol.wire.messages import client_namenode
+from simulator.cluster import Cluster
+from simulator.ports.world import SimWorld
 from tests.sim.one_client import MODE, QUICK, run, settled
 
 pytestmark = pytest.mark.sim

@@ -10,12 +10,12 @@ from typing import Any
 import pytest
 
 from hdfsd.namenode.calls.routed_calls import RoutedCalls
-from hdfsd.rpc.caller import Origin
-from hdfsd.rpc.client_connection import ClientConnection
-from hdfsd.sim import cluster_seeds
-from hdfsd.sim.cluster import USER
-from hdfsd.sim.cluster_seeds import draw, run_seed
-from hdfsd.wire.services import CLIENT_PROTOCOL, Method, RetryClass
+from hdfsd.protocol.rpc.caller import Origin
+from hdfsd.protocol.rpc.calling.client_connection import ClientConnection
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, Method, RetryClass
+from simulator.cluster import USER
+from simulator.worlds import cluster_seeds
+from simulator.worlds.cluster_seeds import draw, run_seed
 from tests.sim.bug_search import FindBug
 from tests.soak.seeds import fresh_seeds
 from tests.support.routed_frames import routed

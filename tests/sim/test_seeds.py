@@ -11,7 +11,8 @@ import sys
 
 import pytest
 
-from hdfsd.sim.cluster_seeds import run_seed
+from simulator.worlds.cluster_seeds import run_seed
+from tests.conftest import ROOT
 from tests.soak.seeds import soak_after
 
 pytestmark = pytest.mark.sim
@@ -23,8 +24,9 @@ def test_same_seed_same_digest(seed: int) -> None:
     digest = run_seed(seed).digest
     assert run_seed(seed).digest == digest
     done = subprocess.run(
-        [sys.executable, "-m", "hdfsd.cli.main", "sim", "--seed", str(seed)],
+        [sys.executable, "-m", "simulator", "--seed", str(seed)],
         env={"PYTHONHASHSEED": "4711"},
+        cwd=ROOT,
         capture_output=True,
         text=True,
         check=False,

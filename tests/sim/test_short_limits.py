@@ -6,8 +6,8 @@ import asyncio
 
 import pytest
 
-from hdfsd.sim.ports.world import Process
-from hdfsd.sim.workload import first_write
+from simulator.ports.world import Process
+from simulator.workload import first_write
 from tests.support.fakes.small_cluster import SmallCluster
 
 pytestmark = pytest.mark.sim

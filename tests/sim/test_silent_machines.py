@@ -9,7 +9,7 @@ import pytest
 
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.silence.lost_datanodes import LostDataNodes
-from hdfsd.wire.messages import erasure_coding
+from hdfsd.protocol.wire.messages import erasure_coding
 from tests.sim import scripted_cluster
 from tests.sim.scripted_cluster import DATA, Stage
 

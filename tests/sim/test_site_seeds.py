@@ -7,13 +7,13 @@ from collections.abc import Sequence
 
 import pytest
 
-from hdfsd.blocks.safemode import SafeMode
-from hdfsd.config.client_timeouts import RECOMMENDED
+from hdfsd.base.config.client_timeouts import RECOMMENDED
 from hdfsd.failover.takeover import cut_rule
 from hdfsd.failover.takeover.questions import NameNodeQuestions
+from hdfsd.namenode.blocks.safemode import SafeMode
 from hdfsd.namenode.ha import lifecycle, successor
-from hdfsd.sim import machine_seeds
-from hdfsd.sim.site_seeds import TOGETHER, Episode, Fault, run_seed, site_options
+from simulator.worlds import machine_seeds
+from simulator.worlds.site_seeds import TOGETHER, Episode, Fault, run_seed, site_options
 from tests.sim import planted
 
 pytestmark = pytest.mark.sim

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.journal import service
+from hdfsd.journal.contact import strangers
+from hdfsd.journal.history import eras
+from hdfsd.journal.node import service
 from hdfsd.namenode.services import ha
-from hdfsd.quorum import eras, strangers
-from hdfsd.sim.stranger_seeds import run_seed
+from simulator.worlds.stranger_seeds import run_seed
 from tests.sim.bug_search import FindBug
 from tests.sim.planted import Plant
 from tests.soak.seeds import soak_after

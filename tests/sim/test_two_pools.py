@@ -8,27 +8,27 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.nameservices import namenodes
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import Address, NamespaceInfo, TxId
 from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import namenodes
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.client.namenodes.proxy import NameNodeProxy
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.sim.blocks.client import PATIENT, BlockClient
-from hdfsd.sim.blocks.cluster import BlockCluster
-from hdfsd.sim.blocks.file_model import Damage, FileModel
-from hdfsd.sim.blocks.seeds import OPTIONS
-from hdfsd.sim.blocks.system import simulated_system
-from hdfsd.sim.cluster import INFO, RPC_PORT, USER
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.sim.ports.world import Process, SimWorld
-from hdfsd.sim.seed_result import Scenario, SeedResult, run_scenario
-from hdfsd.wire.messages import acl
-from hdfsd.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.messages import acl
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from simulator.blocks.client import PATIENT, BlockClient
+from simulator.blocks.cluster import BlockCluster
+from simulator.blocks.file_model import Damage, FileModel
+from simulator.blocks.seeds import OPTIONS
+from simulator.blocks.system import simulated_system
+from simulator.cluster import INFO, RPC_PORT, USER
+from simulator.ports.randomness import SimDice
+from simulator.ports.world import Process, SimWorld
+from simulator.seed_result import Scenario, SeedResult, run_scenario
 from tests.sim.bug_search import FindBug
 from tests.sim.planted import Plant
 

@@ -11,9 +11,9 @@ import pytest
 from hdfsd.base import priorities
 from hdfsd.base.delays import Delays
 from hdfsd.base.priorities import Job, Priority, Scheduler
-from hdfsd.blocks.manager import BlockManager
+from hdfsd.namenode.blocks.manager import BlockManager
 from hdfsd.namenode.state.background_work import run_in_steps
-from hdfsd.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.messages import client_namenode as pb
 from tests.sim.scripted_cluster import Stage, play
 
 pytestmark = pytest.mark.sim

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.journal import service
-from hdfsd.namenode.edits.same_history import HistoryWatch
+from hdfsd.daemons.web.namenode.image_transfer import ImageTransfer
+from hdfsd.journal.history import eras
+from hdfsd.journal.node import service
+from hdfsd.journal.quorum import takeover
 from hdfsd.namenode.ha import active_log
-from hdfsd.namespace import histories
-from hdfsd.quorum import eras, takeover
-from hdfsd.sim.way_back_seeds import run_seed
-from hdfsd.web.namenode.image_transfer import ImageTransfer
+from hdfsd.namenode.history import histories
+from hdfsd.namenode.history.same_history import HistoryWatch
+from simulator.worlds.way_back_seeds import run_seed
 from tests.sim.bug_search import FindBug
 from tests.sim.planted import Plant
 from tests.soak.seeds import soak_after

@@ -23,6 +23,7 @@ from typing import NamedTuple
 
 PRODUCT = (
     *("src", "native", "proto", "junit", "examples", "monitoring", "packaging", "container"),
+    "simulator",
     *("Dockerfile", "compose.yaml", "hatch_build.py", "pyproject.toml", "requirements.lock"),
 )
 RENEWED = Path("tests/sim/finding_seeds.tsv")

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.cli.sim import WORLDS
+from simulator.command import WORLDS
 from tests.soak import parts
 
 ROOT = Path(__file__).parents[2]

@@ -14,7 +14,7 @@ PAGES = [*sorted(ROOT.glob("*.md")), *sorted((ROOT / "docs").rglob("*.md"))]
 CONTENTS = ROOT / "docs/README.md"
 CODE = [
     path
-    for folder in ("src", "tests", "scripts", "bench", "proto")
+    for folder in ("src", "simulator", "tests", "scripts", "bench", "proto")
     for path in sorted((ROOT / folder).rglob("*"))
     if path.suffix in (".py", ".proto", ".java")
     and not {"pb", "data"} & set(path.relative_to(ROOT).parts)

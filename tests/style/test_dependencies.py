@@ -52,7 +52,7 @@ def documented(section: str) -> list[str]:
 
 def test_the_oldest_accepted_protobuf_runs_the_generated_messages() -> None:
     """They refuse a runtime that is older than their generator, which must therefore be pinned."""
-    generated = (ROOT / "src/hdfsd/wire/pb/hdfs_pb2.py").read_text()
+    generated = (ROOT / "src/hdfsd/protocol/wire/pb/hdfs_pb2.py").read_text()
     (needed,) = re.findall(r"Protobuf Python Version: ([\d.]+)", generated)
     assert f"protobuf>={needed}" in DECLARED
     assert f"grpcio-tools=={version('grpcio-tools')}" in PROJECT["build-system"]["requires"]

@@ -12,10 +12,14 @@ from types import ModuleType
 import pytest
 
 from hdfsd.base.command_syntax import PATH, Syntax
-from hdfsd.cli.common.paths_and_commands import Command
-from hdfsd.editlog.ops import AddOp, SetGenstampV1Op
-from hdfsd.wire.packets import Op
-from hdfsd.wire.services import ALIAS_MAP_PROTOCOL, CLIENT_PROTOCOL, INTER_DATANODE_PROTOCOL
+from hdfsd.journal.editlog.ops import AddOp, SetGenstampV1Op
+from hdfsd.protocol.wire.packets import Op
+from hdfsd.protocol.wire.services import (
+    ALIAS_MAP_PROTOCOL,
+    CLIENT_PROTOCOL,
+    INTER_DATANODE_PROTOCOL,
+)
+from hdfsd.tools.console.paths_and_commands import Command
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -107,7 +111,7 @@ def test_every_cited_invariant_is_explained() -> None:
     explained = set(re.findall(r"^\| (\w+) \|", page, re.MULTILINE))
     cited = {
         name
-        for path in (ROOT / "src/hdfsd").rglob("*.py")
+        for path in (*ROOT.glob("src/hdfsd/**/*.py"), *ROOT.glob("simulator/**/*.py"))
         if "pb" not in path.parts
         for names in CITED.findall(path.read_text())
         for name in names

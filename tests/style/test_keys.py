@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.keys import KEYS, Effect
-from hdfsd.config.numbers import NUMBER_TYPES, Meaning
+from hdfsd.base.config.keys import KEYS, Effect
+from hdfsd.base.config.numbers import NUMBER_TYPES, Meaning
 
 SOURCE = Path(__file__).resolve().parents[2] / "src/hdfsd"
 TABLES = {
@@ -125,7 +125,6 @@ def test_a_setting_keeps_its_name_in_the_settings_of_lower_packages() -> None:
     renamed = [
         f"{path.name}: {ast.unparse(argument)}"
         for path, module in MODULES.items()
-        if "sim" not in path.parts
         for call in constructions_of_settings(module)
         for argument in call.keywords
         if isinstance(argument.value, ast.Attribute) and argument.arg

@@ -11,22 +11,24 @@ import pytest
 
 SOURCE = Path(__file__).resolve().parents[2] / "src/hdfsd"
 PACKAGES = (
-    *("namespace", "blocks", "image", "standby", "namenode", "fsck", "web/namenode"),
-    *("journal", "quorum", "editlog", "storage", "shared_dir", "datanode"),
+    *("namenode", "daemons/web/namenode", "base/storage", "datanode"),
+    *("journal/node", "journal/quorum", "journal/editlog", "journal/shared_dir"),
+    *("journal/contact", "journal/history", "journal/rules"),
 )
 SIZE_NAME = re.compile(r"(^|_)(STEPS?|BATCH(ES)?|CHUNKS?|THRESHOLD|SLICE|ROWS)(_|$)|_FROM$")
 OTHER_NAME = re.compile(r"_(MS|S|COST|WORK|BITS|MASK)(_MIN|_MAX)?$|_PER_(COST|WORK)$")
 """Time limits, the costs that steps count, and the fields of formats."""
 BUFFER_NAME = re.compile(r"(READ|PIECE|COPY|REWRITE|SEARCH|BUFFER|SECTOR|PAGE)_BYTES$")
 """The sizes of I/O buffers and of the disk's units."""
+GIVES_UP = "a search gives up, which changes its result"
 EXCEPTIONS = {
-    "blocks/manager_parts/movable.py:EXAMINED_MAX": "a search gives up, which changes its result",
-    "blocks/placement/choice.py:CONDITION_TRIES": "a search gives up, which changes its result",
-    "editlog/segment_end.py:_SUCCESSORS_MAX": "a search gives up, which changes its result",
-    "image/columns/decode.py:WORD": "the width of a number",
-    "image/viewer/distribution.py:STEP_BYTES": "the default of Hadoop's option -step",
-    "namespace/state/removal.py:_ROWS_PER_SNAPSHOT_INODE": "a cost",
-    "web/namenode/storage_metrics.py:FILES_SHOWN_MAX": "the length of a list on a page",
+    "namenode/blocks/manager_parts/movable.py:EXAMINED_MAX": GIVES_UP,
+    "namenode/blocks/placement/choice.py:CONDITION_TRIES": GIVES_UP,
+    "journal/editlog/segment_end.py:_SUCCESSORS_MAX": GIVES_UP,
+    "namenode/image/columns/decode.py:WORD": "the width of a number",
+    "namenode/image/viewer/distribution.py:STEP_BYTES": "the default of Hadoop's option -step",
+    "namenode/namespace/state/removal.py:_ROWS_PER_SNAPSHOT_INODE": "a cost",
+    "daemons/web/namenode/beans/storage_metrics.py:FILES_SHOWN_MAX": "the length of a shown list",
 }
 """The constants that only look like sizes, with the reason."""
 

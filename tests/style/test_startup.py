@@ -9,7 +9,14 @@ import sys
 import pytest
 
 SLOW = frozenset(
-    {"numpy", "importlib.metadata", "hdfsd.config.settings.namenode", "rich", "psutil", "urllib3"}
+    {
+        "numpy",
+        "importlib.metadata",
+        "hdfsd.base.config.settings.namenode",
+        "rich",
+        "psutil",
+        "urllib3",
+    }
 )
 
 

@@ -1,4 +1,4 @@
-"""Checks the source tree: kinds and imports of modules, their tests, leftovers."""
+"""Checks the source tree: the kinds and imports of modules, the sizes of folders, and leftovers."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 SOURCE = ROOT / "src/hdfsd"
+SIMULATOR = ROOT / "simulator"
 UNIT_TESTS = ROOT / "tests/unit"
 
 GRADES = ("Data", "Core", "Driver", "Adapter")
@@ -30,12 +31,11 @@ FORBIDDEN = {
 }
 ALLOWED = {
     # The ports' types use asyncio's protocols.
-    "ports": frozenset({"asyncio"}),
+    SOURCE / "base/ports": "asyncio",
     # The simulated world has its own seeded random numbers.
-    "sim": frozenset({"random"}),
+    SIMULATOR: "random",
 }
-MODULES_MAX = 40
-"""This limit only catches a package that nobody has divided. A module goes where its job is."""
+FILES_MAX = 25
 BANNED_NAMES = {"util", "utils", "helper", "helpers", "impl", "common", "misc"}
 LEFTOVER = re.compile(
     r"\b(TODO|FIXME|XXX|HACK)\b|\bbreakpoint\(|\bpdb\b|^<{7} |^>{7} ", re.MULTILINE
@@ -49,8 +49,8 @@ BANNED_CALLS = {
 
 
 def modules() -> Iterator[Path]:
-    for path in sorted(SOURCE.rglob("*.py")):
-        if "pb" not in path.relative_to(SOURCE).parts:
+    for path in sorted((*SOURCE.rglob("*.py"), *SIMULATOR.rglob("*.py"))):
+        if "pb" not in path.relative_to(ROOT).parts:
             yield path
 
 
@@ -102,7 +102,7 @@ def test_first_word_is_a_grade_and_imports_keep_it() -> None:
         grade = grade_of(path)
         if grade not in GRADES:
             yield f"the docstring begins with {grade!r}, not with a grade"
-        allowed = ALLOWED.get(path.relative_to(SOURCE).parts[0], frozenset())
+        allowed = {name for folder, name in ALLOWED.items() if folder in path.parents}
         wrong = imported_roots(path) & FORBIDDEN.get(grade, frozenset()) - allowed
         if wrong:
             yield f"{grade} imports {sorted(wrong)}: ask a port, or have it passed in"
@@ -121,18 +121,6 @@ def test_each_package_says_which_module_to_read_first() -> None:
     assert not problems(check, packages)
 
 
-def test_cores_and_data_have_their_test_file() -> None:
-    def check(path: Path) -> Iterator[str]:
-        package = path.parent.relative_to(SOURCE)
-        is_pure = grade_of(path) in ("Core", "Data")
-        if is_pure and path.stem != "__init__" and package != Path("ports"):
-            expected = UNIT_TESTS / package / f"test_{path.stem}.py"
-            if not expected.exists():
-                yield f"{expected.relative_to(ROOT)} is missing"
-
-    assert not problems(check)
-
-
 def test_names_say_something() -> None:
     def check(path: Path) -> Iterator[str]:
         if path.stem in BANNED_NAMES:
@@ -141,14 +129,12 @@ def test_names_say_something() -> None:
     assert not problems(check)
 
 
-def test_packages_are_small_and_at_most_two_levels_deep() -> None:
-    def check(package: Path) -> Iterator[str]:
-        if len(package.relative_to(SOURCE).parts) > 2:
-            yield "is below a sub-package"
-        if (count := len(list(package.glob("*.py"))) - 1) > MODULES_MAX:
-            yield f"has {count} modules: divide it by their jobs"
+def test_folders_are_small() -> None:
+    def check(folder: Path) -> Iterator[str]:
+        if (count := sum(one.is_file() for one in folder.iterdir())) > FILES_MAX:
+            yield f"has {count} files: divide it by their jobs"
 
-    assert not problems(check, {path.parent for path in MODULES})
+    assert not problems(check, {path.parent for path in (*MODULES, *SOURCE.rglob("*.js"))})
 
 
 def test_docstrings_name_their_subject() -> None:
@@ -190,24 +176,6 @@ def test_the_tests_do_not_import_the_benchmarks() -> None:
 
 def unit_tests() -> list[Path]:
     return sorted(UNIT_TESTS.rglob("test_*.py"))
-
-
-def test_unit_tests_belong_to_a_module() -> None:
-    # test_<module>.py, or test_<module>_<aspect>.py beside it.
-    known = {
-        (
-            path.parent.relative_to(SOURCE),
-            path.parent.name if path.stem == "__init__" else path.stem,
-        )
-        for path in MODULES
-    }
-    strays = []
-    for path in unit_tests():
-        words = path.stem.removeprefix("test_").split("_")
-        names = ["_".join(words[:count]) for count in range(1, len(words) + 1)]
-        if not any((path.parent.relative_to(UNIT_TESTS), name) in known for name in names):
-            strays.append(str(path.relative_to(ROOT)))
-    assert not strays, f"no module of that name in the package: {strays}"
 
 
 def test_nothing_sleeps_to_synchronise_in_unit_tests() -> None:

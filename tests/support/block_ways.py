@@ -12,17 +12,17 @@ from typing import Any
 
 import numpy as np
 
+from hdfsd.base.config.replicas.placement import PlacementPolicy
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.base.stamp_gaps import StampGap
-from hdfsd.blocks import block_columns
-from hdfsd.blocks.blockmap import BlockState, CorruptReason
-from hdfsd.blocks.host_lists import HostEntry, HostLists
-from hdfsd.blocks.packed_deletions import unpack
-from hdfsd.config.replicas.placement import PlacementPolicy
-from hdfsd.erasure.layout import BUILT_IN
-from hdfsd.wire.messages import hdfs
-from tests.unit.blocks.conftest import DELETED, FIRST, RECEIVED, World
-from tests.unit.blocks.repair.test_verdicts import POLICIES, state_of
+from hdfsd.namenode.blocks import block_columns
+from hdfsd.namenode.blocks.blockmap import BlockState, CorruptReason
+from hdfsd.namenode.blocks.host_lists import HostEntry, HostLists
+from hdfsd.namenode.blocks.queues.packed_deletions import unpack
+from hdfsd.protocol.erasure.layout import BUILT_IN
+from hdfsd.protocol.wire.messages import hdfs
+from tests.unit.namenode.blocks.conftest import DELETED, FIRST, RECEIVED, World
+from tests.unit.namenode.blocks.repair.test_verdicts import POLICIES, state_of
 
 NAMES = "abcdef"
 STAMP = 1001

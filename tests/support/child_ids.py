@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hdfsd.base.ids import InodeId
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.namenode.namespace.state.tree import Namespace
 
 
 def child_ids(ns: Namespace) -> dict[InodeId, list[InodeId]]:

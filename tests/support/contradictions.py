@@ -8,22 +8,22 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import Any
 
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.ids import ROOT_INODE_ID, TxId
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog import ops
-from hdfsd.image import sections
-from hdfsd.image.load import load
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader, ImageReader
-from hdfsd.namespace.apply import apply, free_next
-from hdfsd.namespace.state import removal
-from hdfsd.namespace.state.containing_snapshots import is_in_snapshot
-from hdfsd.namespace.state.effects import BlocksRemoved
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, ROOT, SYMLINK, Permission
-from hdfsd.namespace.state.snapshot import CURRENT
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.wire.integers import INT64_MAX
-from hdfsd.wire.messages import fsimage as pb
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.image import sections
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader, ImageReader
+from hdfsd.namenode.namespace.apply import apply, free_next
+from hdfsd.namenode.namespace.state import removal
+from hdfsd.namenode.namespace.state.containing_snapshots import is_in_snapshot
+from hdfsd.namenode.namespace.state.effects import BlocksRemoved
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, FILE, ROOT, SYMLINK, Permission
+from hdfsd.namenode.namespace.state.tables.snapshot import CURRENT
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.wire.integers import INT64_MAX
+from hdfsd.protocol.wire.messages import fsimage as pb
 from tests.support.sizes import kinds_of
 from tests.support.snapshot_tree import OWNER
 from tests.support.usage_from_scratch import check_usage

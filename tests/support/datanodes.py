@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hdfsd.wire.messages import datanode, hdfs, hdfs_server
+from hdfsd.protocol.wire.messages import datanode, hdfs, hdfs_server
 
 
 def registration(

@@ -6,13 +6,13 @@ import sys
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog import ops
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.storage_policy import HOT_ID
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.namespace.apply import apply
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tables.storage_policy import HOT_ID
+from hdfsd.namenode.namespace.state.tree import Namespace
 from tests.support.snapshot_tree import OWNER, Tree
 
 

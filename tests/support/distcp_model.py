@@ -17,8 +17,8 @@ from random import Random
 from typing import Any
 
 from hdfsd.base.errors import AccessControl, DSQuotaExceeded, RemoteFault
-from hdfsd.copying.changes import upwards
-from hdfsd.copying.places import Place
+from hdfsd.tools.copying.changes import upwards
+from hdfsd.tools.copying.places import Place
 from tests.support.distcp_runs import Outcome, Tree, build, distcp, take_snapshot, tree_of
 from tests.support.fakes.memory_clusters import MemoryClusters, memory_clusters
 

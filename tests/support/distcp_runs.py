@@ -6,9 +6,9 @@ import io
 from contextlib import redirect_stderr, redirect_stdout
 from typing import NamedTuple
 
-from hdfsd.cli.distcp import command
-from hdfsd.copying.handles import plain_file
-from hdfsd.copying.places import Place
+from hdfsd.tools.copying.handles import plain_file
+from hdfsd.tools.copying.places import Place
+from hdfsd.tools.distcp import command
 
 Tree = dict[str, bytes | None]
 """The content of each file by its relative path, and None for each directory."""

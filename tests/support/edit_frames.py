@@ -5,8 +5,8 @@ from __future__ import annotations
 import struct
 import zlib
 
-from hdfsd.editlog.codec import encode
-from hdfsd.editlog.ops import DeleteOp
+from hdfsd.journal.editlog.codec import encode
+from hdfsd.journal.editlog.ops import DeleteOp
 
 START_SEGMENT = 24
 """OP_START_LOG_SEGMENT: an op without fields that every version of Hadoop knows."""

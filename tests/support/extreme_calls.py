@@ -11,13 +11,13 @@ from typing import Any
 from google.protobuf.descriptor import FieldDescriptor as Field
 
 from hdfsd.base.ids import Block, TxId
-from hdfsd.erasure.policies import described
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.state.tables.snapshot import SNAPSHOT_ID_MAX
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namespace.state.snapshot import SNAPSHOT_ID_MAX
-from hdfsd.rpc.client_connection import ClientConnection, Response
-from hdfsd.wire.messages import Message
+from hdfsd.protocol.erasure.policies import described
+from hdfsd.protocol.rpc.calling.client_connection import ClientConnection, Response
+from hdfsd.protocol.wire.messages import Message
 from tests.support.fakes.served_namenode import METHODS, ServedNameNode
 from tests.support.fakes.small_namenode import CLIENT, extended
 from tests.support.random_calls import NODES, XOR

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from functools import partial
 
 from hdfsd.namenode.state.allowed_calls import HAState, check_method
-from hdfsd.wire.services import Method
+from hdfsd.protocol.wire.services import Method
 
 
 def gate_for(state: HAState, *, allow_stale_reads: bool) -> Callable[[Method], None] | None:

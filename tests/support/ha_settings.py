@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hdfsd.config.configuration import Configuration
+from hdfsd.base.config.configuration import Configuration
 
 HA = {
     "fs.defaultFS": "hdfs://ns",

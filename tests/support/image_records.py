@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from hdfsd.image import sections
-from hdfsd.image.packing import StringTable
-from hdfsd.image.sections import ImageReader
-from hdfsd.wire.messages import Message
-from hdfsd.wire.messages import fsimage as pb
+from hdfsd.namenode.image import sections
+from hdfsd.namenode.image.packing import StringTable
+from hdfsd.namenode.image.sections import ImageReader
+from hdfsd.protocol.wire.messages import Message
+from hdfsd.protocol.wire.messages import fsimage as pb
 
 
 def records(data: bytes) -> dict[str, list[object]]:

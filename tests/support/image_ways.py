@@ -6,17 +6,17 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from random import Random
 
+from hdfsd.base.config.sizes import OFF
 from hdfsd.base.errors import CorruptData, InvariantBroken
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId, TxId
-from hdfsd.config.sizes import OFF
-from hdfsd.editlog import ops
-from hdfsd.image.load import load
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state import usage
-from hdfsd.namespace.state.inode import KEY_XATTR
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.apply import apply
+from hdfsd.namenode.namespace.state import usage
+from hdfsd.namenode.namespace.state.tables.inode import KEY_XATTR
+from hdfsd.namenode.namespace.state.tree import Namespace
 from tests.support.fakes.small_namenode import new_state, settings
 from tests.support.sizes import default_sizes
 

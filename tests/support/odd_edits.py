@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
-from hdfsd.editlog import codec, ops, segment
+from hdfsd.journal.editlog import codec, ops, segment
 
 OWNER = ops.PermissionStatus("alice", "staff", 0o755)
 TREE = (

@@ -10,15 +10,15 @@ from random import Random
 
 from hdfsd.base.ids import Block
 from hdfsd.base.paths import ZONE_XATTR
-from hdfsd.blocks.located import located_block
-from hdfsd.erasure.layout import Layout
-from hdfsd.erasure.policies import described
-from hdfsd.namespace.state import usage
-from hdfsd.namespace.state.attributes import striping
-from hdfsd.namespace.state.inode import DIRECTORY, FILE
-from hdfsd.wire.messages import Message, acl, hdfs, xattr
-from hdfsd.wire.messages import client_namenode as c
-from hdfsd.wire.messages import erasure_coding as ec
+from hdfsd.namenode.blocks.located import located_block
+from hdfsd.namenode.namespace.state import usage
+from hdfsd.namenode.namespace.state.attributes import striping
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, FILE
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.erasure.policies import described
+from hdfsd.protocol.wire.messages import Message, acl, hdfs, xattr
+from hdfsd.protocol.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.messages import erasure_coding as ec
 from tests.support.fakes.small_namenode import POOL, HandlerRig, extended
 from tests.support.sizes import kinds_of
 

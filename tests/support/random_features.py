@@ -11,13 +11,13 @@ from random import Random
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import Block
-from hdfsd.editlog import ops
-from hdfsd.namespace import mutate
-from hdfsd.namespace.mutate.zones import zone_xattr
-from hdfsd.namespace.state.inode import DIRECTORY, FILE
-from hdfsd.wire.messages import Message, acl, datanode, hdfs, xattr
-from hdfsd.wire.messages import client_namenode as c
-from hdfsd.wire.messages import erasure_coding as ec
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.namespace import mutate
+from hdfsd.namenode.namespace.mutate.zones import zone_xattr
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, FILE
+from hdfsd.protocol.wire.messages import Message, acl, datanode, hdfs, xattr
+from hdfsd.protocol.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.messages import erasure_coding as ec
 from tests.support.fakes.small_namenode import HandlerRig, call, extended
 from tests.support.random_calls import NODES, XOR, enable_striping
 from tests.support.sizes import kinds_of

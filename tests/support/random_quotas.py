@@ -7,18 +7,18 @@ from collections import Counter
 from posixpath import commonpath, dirname
 from typing import Any
 
-from hdfsd.blocks.blockmap import BlockMap
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog import ops
-from hdfsd.image.load import load
-from hdfsd.namespace.query import status
-from hdfsd.namespace.state.containing_snapshots import newest_snapshot
-from hdfsd.namespace.state.inode import DIRECTORY, Permission
-from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
-from hdfsd.namespace.state.storage_policy import ARCHIVE, DISK, SSD
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.wire.messages import Message, hdfs
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.base.config.settings.namespace import Limits
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.blocks.blockmap import BlockMap
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.namespace.query import status
+from hdfsd.namenode.namespace.state.containing_snapshots import newest_snapshot
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, Permission
+from hdfsd.namenode.namespace.state.tables.snapshot import NO_SNAPSHOT
+from hdfsd.namenode.namespace.state.tables.storage_policy import ARCHIVE, DISK, SSD
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.wire.messages import Message, hdfs
+from hdfsd.protocol.wire.messages import client_namenode as c
 from tests.support.fakes.served_namenode import METHODS, ServedNameNode, frame_of
 from tests.support.random_features import BLOCK_BYTES, FeatureWalk
 from tests.support.steps import finished

@@ -9,14 +9,14 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.ids import ROOT_INODE_ID, Block, BlockId, GenStamp
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog import ops
-from hdfsd.namespace.apply import apply, free_next
-from hdfsd.namespace.state import removal
-from hdfsd.namespace.state import snapshot_history as history
-from hdfsd.namespace.state.containing_snapshots import newest_snapshot
-from hdfsd.namespace.state.effects import (
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.namespace.apply import apply, free_next
+from hdfsd.namenode.namespace.state import removal
+from hdfsd.namenode.namespace.state import snapshot_history as history
+from hdfsd.namenode.namespace.state.containing_snapshots import newest_snapshot
+from hdfsd.namenode.namespace.state.effects import (
     BlockCopied,
     BlocksAdded,
     BlocksMoved,
@@ -24,8 +24,8 @@ from hdfsd.namespace.state.effects import (
     Effect,
     ReplicationChanged,
 )
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, FREE, ROOT, Permission
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, FILE, FREE, ROOT, Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
 from tests.support.sizes import kinds_of, with_drawn_steps
 from tests.support.usage_from_scratch import check_usage
 

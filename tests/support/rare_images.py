@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.ids import ROOT_INODE_ID, Block, BlockId, GenStamp, InodeId
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog import ops
-from hdfsd.image import sections
-from hdfsd.image.inodes import DELETED_BLOCK_BYTES
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.wire.messages import hdfs
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.image import sections
+from hdfsd.namenode.image.inodes import DELETED_BLOCK_BYTES
+from hdfsd.namenode.namespace.apply import apply
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.wire.messages import hdfs
 from tests.support.contradictions import Records
 from tests.support.random_snapshots import OWNER
 from tests.support.varied_files import ACL

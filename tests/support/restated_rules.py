@@ -15,10 +15,10 @@ from tests.support.branch_tracing import BranchTracer
 
 SOURCES = Path(hdfsd.__file__).parent
 AREAS = {
-    "blocks": ("blocks.", "namenode.state.loaded_blocks.", "reports::"),
-    "image.columns": ("image.columns.",),
-    "image.usage": ("image.usage.",),
-    "namespace": ("namespace.",),
+    "blocks": ("namenode.blocks.", "namenode.state.loaded_blocks.", "reports::"),
+    "image.columns": ("namenode.image.columns.",),
+    "image.usage": ("namenode.image.usage.",),
+    "namespace": ("namenode.namespace.",),
     "tokens": ("datanode::token_checks::", "datanode::write_requests::is_allowed"),
     "writes": (
         "datanode::write_requests::parse",
@@ -29,7 +29,7 @@ AREAS = {
     "reads": ("datanode::read_runs::", "datanode::replica_reads::"),
     "directories": ("datanode::replica_lists::",),
     "packets": ("crate::read_packets::", "crate::packets::"),
-    "journal": ("crate::journal::", "crate::frames::", "journal."),
+    "journal": ("crate::journal::", "crate::frames::", "journal.node."),
     "requests": ("rpc::requests::",),
     "replies": ("rpc::client::",),
     "privacy": ("rpc::privacy::", "rpc::private_frames::"),

@@ -6,10 +6,10 @@ import io
 import re
 from contextlib import redirect_stderr, redirect_stdout
 
-from hdfsd.cli.snapshots import command
 from hdfsd.client.acl_texts import parse_acl_spec
-from hdfsd.copying.places import Place
-from hdfsd.wire.messages import client_namenode, xattr
+from hdfsd.protocol.wire.messages import client_namenode, xattr
+from hdfsd.tools.copying.places import Place
+from hdfsd.tools.snapshots.commands import command
 from tests.support.real.trees import described
 
 

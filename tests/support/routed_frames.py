@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from hdfsd.wire.framing import delimited, frame
-from hdfsd.wire.messages import Message, rpc_header
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.framing import delimited, frame
+from hdfsd.protocol.wire.messages import Message, rpc_header
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 
 CLIENT_ID = bytes(range(16))
 

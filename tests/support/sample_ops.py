@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from hdfsd.editlog.ops import AddOp, PermissionStatus
+from hdfsd.journal.editlog.ops import AddOp, PermissionStatus
 
 OWNER = PermissionStatus("hdfs", "supergroup", 0o644)
 

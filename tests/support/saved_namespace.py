@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.ids import NamespaceInfo, StorageInfo, TxId
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog import codec, ops, segment
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
-from hdfsd.metadata_backup.manifest import SavedNamespace
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.journal.editlog import codec, ops, segment
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.tools.backup.manifest import SavedNamespace
 
 INFO = NamespaceInfo(StorageInfo(-67, 7, 1, "CID-a"), "BP-1")
 SAVED = SavedNamespace("ns", INFO, TxId(10), ((TxId(11), TxId(14)),), 9000, "ns")

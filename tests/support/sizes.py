@@ -9,10 +9,10 @@ from dataclasses import asdict, replace
 from typing import Protocol, TypeVar
 from unittest.mock import patch
 
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.config.sizes import ORDINARY, Sizes
-from hdfsd.sim.drawn_sizes import draw_limits, draw_sizes, some_kinds
-from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.base.config.settings.namespace import Limits
+from hdfsd.base.config.sizes import ORDINARY, Sizes
+from simulator.drawn_sizes import draw_limits, draw_sizes, some_kinds
+from simulator.ports.randomness import SimDice
 
 T = TypeVar("T")
 _chosen: dict[str, int] = {}

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.ids import Block
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog import ops
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.namespace.apply import apply
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
 
 OWNER = ops.PermissionStatus("alice", "staff", 0o755)
 FIRST = 16386

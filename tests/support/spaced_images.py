@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import numpy as np
 
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.ids import ROOT_INODE_ID, TxId
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
-from hdfsd.namespace.state import inode_columns, inode_records
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, Permission
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.state import inode_columns, inode_records
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, FILE, Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
 
 FIRST_ID = 5_000_000_000
 GROUP = 1000

@@ -6,9 +6,9 @@ from random import Random
 
 from hdfsd.base.errors import HdfsdError, InvariantBroken
 from hdfsd.base.ids import FIRST_BLOCK_ID, Block
-from hdfsd.editlog import codec, ops
-from hdfsd.namespace.state.inode import DIRECTORY, FILE
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.journal.editlog import codec, ops
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, FILE
+from hdfsd.namenode.namespace.state.tree import Namespace
 from tests.support import twin_seeds
 from tests.support.fakes.served_namenode import ServedNameNode
 

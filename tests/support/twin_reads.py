@@ -9,16 +9,16 @@ from collections.abc import Iterator
 from random import Random
 
 from hdfsd.base.errors import RemoteFault
-from hdfsd.editlog import ops
-from hdfsd.namespace.checks import zones
-from hdfsd.namespace.mutate.zones import zone_xattr
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, ROOT
-from hdfsd.namespace.state.snapshot import CURRENT
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.ports.key_provider import EncryptedKey
-from hdfsd.rpc.client_connection import Response
-from hdfsd.wire.messages import Message, acl, hdfs
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.base.ports.key_provider import EncryptedKey
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.namespace.checks import zones
+from hdfsd.namenode.namespace.mutate.zones import zone_xattr
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, FILE, ROOT
+from hdfsd.namenode.namespace.state.tables.snapshot import CURRENT
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.rpc.calling.client_connection import Response
+from hdfsd.protocol.wire.messages import Message, acl, hdfs
+from hdfsd.protocol.wire.messages import client_namenode as c
 from tests.support.fakes.served_namenode import METHODS, ServedNameNode, frame_of
 from tests.support.random_calls import (
     LONG_MAX,

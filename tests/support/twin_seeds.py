@@ -8,24 +8,24 @@ from collections.abc import Mapping, Sequence
 from random import Random
 from unittest.mock import patch
 
+from hdfsd.base.config.sizes import OFF
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
-from hdfsd.config.sizes import OFF
-from hdfsd.editlog import ops
-from hdfsd.image.load import load
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
+from hdfsd.base.ports.audit_output import AuditOutput
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.checks.zones import is_key
+from hdfsd.namenode.namespace.state import usage
+from hdfsd.namenode.namespace.state.attributes import striping
+from hdfsd.namenode.namespace.state.tables.inode import ROOT
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.namenode.standby.replay import replay
 from hdfsd.namenode.state.native_replay import replay_run
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namespace.checks.zones import is_key
-from hdfsd.namespace.state import usage
-from hdfsd.namespace.state.attributes import striping
-from hdfsd.namespace.state.inode import ROOT
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.ports.audit_output import AuditOutput
-from hdfsd.rpc.client_connection import Response
-from hdfsd.sim.ports.key_provider import SimKeyProvider
-from hdfsd.standby.replay import replay
-from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.protocol.rpc.calling.client_connection import Response
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
+from simulator.ports.key_provider import SimKeyProvider
 from tests.support import random_calls
 from tests.support.fakes.served_namenode import ServedNameNode, frame_of
 from tests.support.fakes.small_namenode import new_state

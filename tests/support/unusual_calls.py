@@ -6,12 +6,12 @@ from collections.abc import Callable
 from random import Random
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.blocks.located import located_block
-from hdfsd.editlog import ops
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.blocks.located import located_block
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, FILE, SYMLINK
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, SYMLINK
-from hdfsd.wire.messages import Message, hdfs
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.messages import Message, hdfs
+from hdfsd.protocol.wire.messages import client_namenode as c
 from tests.support.fakes.small_namenode import POOL, HandlerRig, extended
 from tests.support.random_calls import (
     LONG_MAX,

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from hdfsd.namespace.state import usage
-from hdfsd.namespace.state.inode import DIRECTORY, NO_ROW, ROOT
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.namespace.state.usage import Use
+from hdfsd.namenode.namespace.state import usage
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, NO_ROW, ROOT
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.namenode.namespace.state.usage import Use
 
 
 def used_below(ns: Namespace) -> dict[int, Use]:

@@ -4,18 +4,18 @@ from __future__ import annotations
 
 import numpy as np
 
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.ids import Block, BlockId, GenStamp, TxId
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog import ops
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader, ImageReader
-from hdfsd.image.usage.inode_table import DAY_MS, InodeTable
-from hdfsd.image.usage.totals import SIZES, Usage
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.query import status
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.wire.integers import INT64_MAX, saturated
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader, ImageReader
+from hdfsd.namenode.image.usage.inode_table import DAY_MS, InodeTable
+from hdfsd.namenode.image.usage.totals import SIZES, Usage
+from hdfsd.namenode.namespace.apply import apply
+from hdfsd.namenode.namespace.query import status
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.wire.integers import INT64_MAX, saturated
 from tests.support.steps import finished
 
 NOW_MS = 1_790_000_000_000

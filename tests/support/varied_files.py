@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from hdfsd.editlog import ops
+from hdfsd.journal.editlog import ops
 from tests.support.random_snapshots import Walk
 
 ACL = tuple(

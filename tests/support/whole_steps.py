@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from hdfsd.base.ids import NamespaceInfo
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.editlog import xml
-from hdfsd.editlog.ops import EditOp
-from hdfsd.image.load import result_of
+from hdfsd.journal.editlog import xml
+from hdfsd.journal.editlog.ops import EditOp
 from hdfsd.namenode.background.loader import load_image_in_steps
+from hdfsd.namenode.blocks.manager import BlockManager
+from hdfsd.namenode.image.load import result_of
+from hdfsd.namenode.namespace.state.tree import Namespace
 from hdfsd.namenode.state.startup_progress import StartupProgress
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namespace.state.tree import Namespace
 
 
 def edits_document(edits: Iterable[tuple[EditOp, int]], layout_version: int) -> str:

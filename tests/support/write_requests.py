@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from hdfsd.wire.messages import data_transfer, hdfs, security
+from hdfsd.protocol.wire.messages import data_transfer, hdfs, security
 from tests.support.fakes.token_cluster import BLOCK_ID, POOL
 
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from hdfsd.image import sections
-from hdfsd.image.packing import StringNumbers
-from hdfsd.image.sections import ImageReader, delimited
-from hdfsd.image.string_table import string_records
-from hdfsd.wire.messages import fsimage as pb
+from hdfsd.namenode.image import sections
+from hdfsd.namenode.image.packing import StringNumbers
+from hdfsd.namenode.image.sections import ImageReader, delimited
+from hdfsd.namenode.image.string_table import string_records
+from hdfsd.protocol.wire.messages import fsimage as pb
 
 ROOT = 16385
 _INODE = pb.INodeSection.INode

@@ -14,8 +14,8 @@ from typing import Any
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import Address
-from hdfsd.wire.messages import ha_service
-from hdfsd.wire.services import HA_SERVICE_PROTOCOL
+from hdfsd.protocol.wire.messages import ha_service
+from hdfsd.protocol.wire.services import HA_SERVICE_PROTOCOL
 from tests.support.real.deployments import Site
 from tests.support.real.ports import HOST, free_ports
 from tests.support.real.rpc_calls import call
@@ -28,8 +28,8 @@ from hdfsd.base.ids import Address
 from hdfsd.io.clock import RealClock
 from hdfsd.io.network import TcpNetwork
 from hdfsd.rpc.server import RpcServer
-from hdfsd.wire.messages import ha_service as ha
-from hdfsd.wire.services import HA_SERVICE_PROTOCOL
+from hdfsd.protocol.wire.messages import ha_service as ha
+from hdfsd.protocol.wire.services import HA_SERVICE_PROTOCOL
 
 class Service:
     state = "STANDBY"

@@ -8,8 +8,8 @@ from collections.abc import Mapping
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import Address
-from hdfsd.wire.messages import zkfc
-from hdfsd.wire.services import ZKFC_PROTOCOL
+from hdfsd.protocol.wire.messages import zkfc
+from hdfsd.protocol.wire.services import ZKFC_PROTOCOL
 from tests.support.real.rpc_calls import rpc_client, state_at
 from tests.support.waiting import wait_for
 

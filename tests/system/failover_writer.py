@@ -18,7 +18,7 @@ from collections import deque
 from hdfsd.base.errors import QuorumLost
 from hdfsd.base.ids import Address, TxId
 from hdfsd.io.http.server_and_client import RealHttpClient
-from hdfsd.quorum.journal import QuorumJournal
+from hdfsd.journal.quorum.journal import QuorumJournal
 from tests.interop.journals import frames_of, new_journal
 
 IN_FLIGHT = 8

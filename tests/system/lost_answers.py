@@ -16,7 +16,7 @@ from typing import Any
 
 from google.protobuf.internal.decoder import _DecodeVarint32
 
-from hdfsd.wire.messages import rpc_engine, rpc_header
+from hdfsd.protocol.wire.messages import rpc_engine, rpc_header
 from tests.support.real.ports import HOST
 from tests.support.waiting import wait_for
 from tests.system.witnesses import Watch, full_reports

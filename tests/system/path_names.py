@@ -12,7 +12,7 @@ from urllib.parse import unquote
 from hypothesis import strategies as st
 
 from hdfsd.cli.dfs.shell import main
-from hdfsd.fs.filesystems import FileSystems
+from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.io.site import configuration_of
 
 Shell = Callable[..., str]

@@ -16,9 +16,9 @@ from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import Address
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.network import TcpNetwork
-from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.messages import acl, client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.messages import acl, client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 
 async def write(addresses):
     clients = itertools.cycle([

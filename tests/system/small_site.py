@@ -6,7 +6,7 @@ import shutil
 from collections.abc import Mapping
 from pathlib import Path
 
-from hdfsd.config.proxy_providers import Search
+from hdfsd.base.config.proxy_providers import Search
 from tests.support.real.deployments import Site
 from tests.support.real.ports import HOST, free_ports
 

@@ -27,10 +27,10 @@ from hdfs_native import Client, WriteOptions
 
 from hdfsd.base.errors import ConnectFailed, StandbyError
 from hdfsd.base.ids import Address
-from hdfsd.minicluster.record import ClusterRecord
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 from hdfsd.testing.faults import ProcessFaults
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.testing.minicluster.record import ClusterRecord
 from tests.support.real.files import files_in
 from tests.support.real.rpc_calls import CALL_MS, StateProbe, in_own_loop, rpc_client
 from tests.support.waiting import PATIENCE_S, wait_for

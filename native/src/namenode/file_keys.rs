@@ -133,7 +133,7 @@ impl<'py> NewKey<'py> {
 fn xattr_slots(py: Python) -> PyResult<&'static Slots<3>> {
     static SLOTS: PyOnceLock<Slots<3>> = PyOnceLock::new();
     SLOTS.get_or_try_init(py, || {
-        let class = py.import("hdfsd.editlog.ops")?.getattr("XAttr")?.cast_into()?;
+        let class = py.import("hdfsd.journal.editlog.ops")?.getattr("XAttr")?.cast_into()?;
         Slots::of(class, [c"namespace", c"name", c"value"])
     })
 }

@@ -1,4 +1,4 @@
-//! Reads the states that snapshots keep. Twins: `namespace.state.snapshot`, and the storage
+//! Reads the states that snapshots keep. Twins: `tables.snapshot`, and the storage
 //! policies of `namespace.state.attributes`.
 
 use std::cell::Cell;

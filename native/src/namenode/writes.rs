@@ -22,7 +22,7 @@ use crate::rpc::run::{Answered, Call, Handler, Run};
 
 /// The same value as in `editlog.limits`.
 pub const BLOCK_BYTES_MAX: i64 = (1 << 48) - 1;
-/// The same value as in `rpc.repeats`.
+/// The same value as in `late_calls.repeats`.
 const CLIENT_ID_BYTES: usize = 16;
 /// The same value as in `rpc.intake`.
 const ROUTED_MARK: &[u8] = b"clientCallId:";

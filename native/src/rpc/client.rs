@@ -1,4 +1,4 @@
-//! The frames of calls and of their successful replies. Twin: `rpc.client_connection`.
+//! The frames of calls and of their successful replies. Twin: `calling.client_connection`.
 
 use prost::Message;
 use pyo3::prelude::*;

@@ -16,9 +16,9 @@ from hdfsd.base.command_syntax import (
     Source,
     Syntax,
 )
-from hdfsd.cli.common.local_files import replaced
 from hdfsd.cli.java_installation import class_path, with_files
 from hdfsd.io.site import generic_options
+from hdfsd.tools.console.local_files import replaced
 
 GLOB = Option("--glob", description="with the names of all jars")
 JAR = Option(

@@ -14,20 +14,20 @@ from shlex import quote
 from typing import TextIO
 
 from hdfsd.base.command_syntax import Source, Syntax
+from hdfsd.base.config.checks.review import Daemon, review
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import ConfigError, HdfsdError
 from hdfsd.cli import cluster_faults
-from hdfsd.cli.common.argparse_syntax import syntax_of_parser
-from hdfsd.cli.common.cures import closest
-from hdfsd.cli.common.interruptions import cleaning_up_at_signals
-from hdfsd.config.checks.review import Daemon, review
-from hdfsd.config.configuration import Configuration
-from hdfsd.minicluster import cluster
-from hdfsd.minicluster.credentials import client_variables
-from hdfsd.minicluster.description import describe
-from hdfsd.minicluster.layout import ClusterPlan
-from hdfsd.minicluster.log_stream import LogStream
-from hdfsd.minicluster.processes import ProcessId
-from hdfsd.minicluster.record import ClusterRecord, RunMode
+from hdfsd.testing.minicluster import cluster
+from hdfsd.testing.minicluster.credentials import client_variables
+from hdfsd.testing.minicluster.description import describe
+from hdfsd.testing.minicluster.layout import ClusterPlan
+from hdfsd.testing.minicluster.log_stream import LogStream
+from hdfsd.testing.minicluster.processes import ProcessId
+from hdfsd.testing.minicluster.record import ClusterRecord, RunMode
+from hdfsd.tools.console.argparse_syntax import syntax_of_parser
+from hdfsd.tools.console.cures import closest
+from hdfsd.tools.console.interruptions import cleaning_up_at_signals
 
 DEFAULT_DIRECTORY = "hdfsd-cluster"
 LOG_POLL_S = 0.1

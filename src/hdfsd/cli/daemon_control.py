@@ -20,11 +20,11 @@ import psutil
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.cli.shell_options import ShellOptions
-from hdfsd.cli.site_scripts import added_protections, script_variables
 from hdfsd.io.java_properties import system_user
 from hdfsd.io.process.background_start import STARTED_DESCRIPTOR
 from hdfsd.io.process.logs import ROLLING_APPENDER
-from hdfsd.minicluster.processes import ProcessId
+from hdfsd.testing.minicluster.processes import ProcessId
+from hdfsd.tools.console.site_scripts import added_protections, script_variables
 
 RUNNING, DEAD, NOT_RUNNING = 0, 1, 3
 """Exit codes of `status`, as in the Linux Standard Base."""

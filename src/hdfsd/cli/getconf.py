@@ -21,11 +21,8 @@ from hdfsd.base.command_syntax import (
     Source,
     Syntax,
 )
-from hdfsd.base.errors import ConfigError
-from hdfsd.base.ids import Address
-from hdfsd.base.java.hash_map_order import hash_map_order
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import (
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.nameservices import (
     NAMENODE_RPC_PORT,
     SHARED_EDITS,
     JournalAddress,
@@ -34,7 +31,10 @@ from hdfsd.config.nameservices import (
     parse_journal_uri,
     with_resolution,
 )
-from hdfsd.config.shared_names import FoundHost
+from hdfsd.base.config.shared_names import FoundHost
+from hdfsd.base.errors import ConfigError
+from hdfsd.base.ids import Address
+from hdfsd.base.java.hash_map_order import hash_map_order
 from hdfsd.io.java_addresses import host_name
 from hdfsd.io.shared_names import listed_nodes
 from hdfsd.io.site import GATEWAY_FILE, KMS_FILE, configuration_of
@@ -201,7 +201,7 @@ def _present_nodes(conf: Configuration, journal: JournalAddress) -> Sequence[Add
     """Returns the stored members and those that are joining. If no JournalNode answers, as before
     the start of a cluster, it returns those of the site file."""
     # The other questions must not wait for these imports.
-    from hdfsd.cli.inspect.journal_members import stored_members
+    from hdfsd.tools.journals.journal_members import stored_members
 
     record = stored_members(conf, journal)
     if record is None:

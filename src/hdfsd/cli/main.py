@@ -17,11 +17,11 @@ from typing import NoReturn
 from hdfsd import __version__
 from hdfsd.base.command_syntax import CONFIG, HELP, SETTING
 from hdfsd.base.errors import ConfigError, HdfsdError, InvariantBroken, RefusedKeytab
-from hdfsd.base.java_options import COMMAND_VARIABLE, DAEMONS, MOVING_TOOLS
-from hdfsd.cli.common.standard_output import ignore_output_errors, output_error
+from hdfsd.base.java.java_options import COMMAND_VARIABLE, DAEMONS, MOVING_TOOLS
 from hdfsd.cli.overview import meanings, overview
 from hdfsd.cli.shell_options import DAEMON, LOG_LEVEL, ShellOptions, shell_options
 from hdfsd.io.process.logs import log_to_directory, logs_are_json, print_error, set_up_logging
+from hdfsd.tools.console.standard_output import ignore_output_errors, output_error
 
 log = logging.getLogger(__name__)
 
@@ -37,22 +37,37 @@ COMMANDS: dict[str, tuple[str, str]] = {
         "make checkpoints of a NameNode without HA",
     ),
     "httpfs": (
-        "hdfsd.daemons.httpfs",
+        "hdfsd.daemons.gateways.httpfs",
         "serve files over HTTP to clients that can't reach the DataNodes",
     ),
-    "kms": ("hdfsd.daemons.kms", "run a key management server for encryption zones"),
+    "kms": ("hdfsd.daemons.gateways.kms", "run a key management server for encryption zones"),
     "tickler": ("hdfsd.daemons.tickler", "reset connections when the NameNodes' address moves"),
-    "init": ("hdfsd.cli.init", "write the files of a new cluster; say what to run where"),
-    "prepare": ("hdfsd.cli.prepare", "format or copy what the daemons of this host lack"),
-    "await-mounts": ("hdfsd.cli.await_mounts", "wait until the disks of a daemon are mounted"),
+    "init": (
+        "hdfsd.tools.deploy.commands.init",
+        "write the files of a new cluster; say what to run where",
+    ),
+    "prepare": (
+        "hdfsd.tools.deploy.commands.prepare",
+        "format or copy what the daemons of this host lack",
+    ),
+    "await-mounts": (
+        "hdfsd.tools.deploy.commands.await_mounts",
+        "wait until the disks of a daemon are mounted",
+    ),
     "haadmin": ("hdfsd.cli.admin.haadmin", "show and change which NameNode is active"),
     "dfsadmin": ("hdfsd.cli.dfsadmin.command", "administer NameNodes and DataNodes"),
     "dfs": ("hdfsd.cli.dfs.shell", "list, copy and change files"),
     "fs": ("hdfsd.cli.dfs.shell", "the same as dfs, for scripts that call `hadoop fs`"),
-    "distcp": ("hdfsd.cli.distcp.command", "copy trees between clusters and other file systems"),
-    "mirror": ("hdfsd.cli.mirror", "keep a copy of a directory in another cluster up to date"),
-    "snapshots": ("hdfsd.cli.snapshots.command", "schedule snapshots; undo a wrong deletion"),
-    "mount": ("hdfsd.cli.mount", "show HDFS as a directory of this machine"),
+    "distcp": ("hdfsd.tools.distcp.command", "copy trees between clusters and other file systems"),
+    "mirror": (
+        "hdfsd.tools.mirror.command",
+        "keep a copy of a directory in another cluster up to date",
+    ),
+    "snapshots": (
+        "hdfsd.tools.snapshots.commands.command",
+        "schedule snapshots; undo a wrong deletion",
+    ),
+    "mount": ("hdfsd.tools.mount.command", "show HDFS as a directory of this machine"),
     "fsck": ("hdfsd.cli.inspect.fsck", "find files with missing, corrupt or too few replicas"),
     "getconf": ("hdfsd.cli.getconf", "print configuration values"),
     "groups": ("hdfsd.cli.admin.groups", "show the groups of users"),
@@ -66,9 +81,15 @@ COMMANDS: dict[str, tuple[str, str]] = {
     ),
     "ec": ("hdfsd.cli.admin.ec", "manage erasure coding policies, and set them on directories"),
     "diskbalancer": ("hdfsd.cli.admin.disk_balancer", "even out the volumes of a DataNode"),
-    "balancer": ("hdfsd.cli.admin.balancer", "move replicas from full DataNodes to empty ones"),
-    "mover": ("hdfsd.cli.admin.mover", "move replicas to the storage types of their policies"),
-    "sps": ("hdfsd.cli.admin.sps", "run the storage policy satisfier"),
+    "balancer": (
+        "hdfsd.tools.balancing.commands.balancer",
+        "move replicas from full DataNodes to empty ones",
+    ),
+    "mover": (
+        "hdfsd.tools.balancing.commands.mover",
+        "move replicas to the storage types of their policies",
+    ),
+    "sps": ("hdfsd.tools.balancing.commands.sps", "run the storage policy satisfier"),
     "crypto": ("hdfsd.cli.admin.crypto", "create, list and re-encrypt encryption zones"),
     "debug": ("hdfsd.cli.inspect.debug", "check block files; recover leases"),
     "jmxget": ("hdfsd.cli.admin.jmxget", "print attributes of a daemon's beans"),
@@ -80,12 +101,24 @@ COMMANDS: dict[str, tuple[str, str]] = {
     ),
     "lsSnapshot": ("hdfsd.cli.admin.ls_snapshot", "list the snapshots of a directory"),
     "snapshotDiff": ("hdfsd.cli.admin.snapshot_diff", "show what changed between two snapshots"),
-    "journal": ("hdfsd.cli.inspect.journal", "check the journals of a quorum; change its members"),
-    "backup": ("hdfsd.cli.admin.backup", "create, verify and restore backups of the metadata"),
-    "doctor": ("hdfsd.cli.inspect.doctor", "say what is wrong with a cluster, and what to do"),
-    "ok-to-stop": ("hdfsd.cli.inspect.ok_to_stop", "say whether machines may be stopped now"),
+    "journal": (
+        "hdfsd.tools.journals.command",
+        "check the journals of a quorum; change its members",
+    ),
+    "backup": ("hdfsd.tools.backup.command", "create, verify and restore backups of the metadata"),
+    "doctor": (
+        "hdfsd.tools.doctor.commands.doctor",
+        "say what is wrong with a cluster, and what to do",
+    ),
+    "ok-to-stop": (
+        "hdfsd.tools.doctor.commands.ok_to_stop",
+        "say whether machines may be stopped now",
+    ),
     "usage": ("hdfsd.cli.usage.command", "show who fills the cluster, and with what"),
-    "migrate": ("hdfsd.cli.inspect.migrate", "plan the move of a Hadoop cluster to hdfsd and back"),
+    "migrate": (
+        "hdfsd.tools.migration.command",
+        "plan the move of a Hadoop cluster to hdfsd and back",
+    ),
     "oiv": ("hdfsd.cli.inspect.oiv", "show an image as XML or text, or serve it through WebHDFS"),
     "oev": ("hdfsd.cli.inspect.oev", "convert an edit log to XML, statistics or binary"),
     "classpath": ("hdfsd.cli.classpath", "print the class path for Java programs"),
@@ -93,7 +126,6 @@ COMMANDS: dict[str, tuple[str, str]] = {
     "completion": ("hdfsd.cli.completion.command", "make bash or zsh complete command lines"),
     "version": ("hdfsd.cli.version", "print the version"),
     "cluster": ("hdfsd.cli.cluster", "start and stop an HA cluster on this machine"),
-    "sim": ("hdfsd.cli.sim", "run the cluster simulator"),
 }
 """The module whose `main(arguments)` runs each command, and the command's description."""
 GARBAGE_MIN = 100_000
@@ -102,7 +134,7 @@ FULL = (ENOSPC, EDQUOT)
 READING_SCRIPTS = DAEMONS | {"prepare", "doctor", "ok-to-stop", "journal"}
 """The commands that take protections from the site's scripts, because they may be daemons or
 connect to ZooKeeper."""
-LONG_OUTPUT = frozenset(("cluster", "sim", "journal", "oev", "oiv"))
+LONG_OUTPUT = frozenset(("cluster", "journal", "oev", "oiv"))
 """The tools that end when their output can't be written. The others continue, as Hadoop's do."""
 LONG_RUNNING = DAEMONS | MOVING_TOOLS | (LONG_OUTPUT - {"cluster"}) | {"backup", "mirror", "mount"}
 """The commands that collect garbage and exit in the usual way. The others skip both to save
@@ -162,9 +194,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 def _read_scripts(command: str, arguments: Sequence[str]) -> bool:
     """Adopts the protections of the site's scripts. Returns False after it has printed an error."""
-    from hdfsd.cli.site_scripts import adopt_protections
     from hdfsd.io.process.background_start import STARTED_DESCRIPTOR
     from hdfsd.io.site import generic_options
+    from hdfsd.tools.console.site_scripts import adopt_protections
 
     if STARTED_DESCRIPTOR in os.environ:  # `--daemon start` has run the scripts.
         return True
@@ -181,7 +213,7 @@ def _read_scripts(command: str, arguments: Sequence[str]) -> bool:
 
 
 def _advice_for_unknown(word: str) -> str:
-    from hdfsd.cli.common.cures import closest
+    from hdfsd.tools.console.cures import closest
 
     if word.startswith("-D") or word in ("-fs", "-conf"):
         return f"Write {word} after the command, as in: hdfsd dfs {word} ..."
@@ -193,8 +225,8 @@ def _advice_for_unknown(word: str) -> str:
 
 def _suggest_subcommand(command: str, arguments: Sequence[str]) -> None:
     """Prints a suggestion if the first argument looks like a misspelt subcommand."""
-    from hdfsd.cli.common.cures import closest
     from hdfsd.io.site import generic_options
+    from hdfsd.tools.console.cures import closest
 
     try:
         words = generic_options(arguments, warn=False).rest
@@ -254,7 +286,7 @@ def run(command: str, arguments: Sequence[str]) -> int:
         elif command in DAEMONS:
             command_main = partial(_supervised, module.main)
         elif _needs_cluster(command, arguments):
-            from hdfsd.cli.common.missing_configuration import report_missing_cluster
+            from hdfsd.tools.console.missing_configuration import report_missing_cluster
 
             report_missing_cluster(arguments)
         code = _logged(command, partial(command_main, arguments))

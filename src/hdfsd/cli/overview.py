@@ -20,7 +20,7 @@ GROUPS = {
     "Manage storage": "usage balancer diskbalancer storagepolicies mover sps ec cacheadmin",
     "Manage users and secrets": "groups kerbname fetchdt credential key crypto",
     "Run a daemon": "namenode datanode journalnode zkfc secondarynamenode httpfs kms tickler",
-    "Other commands": "getconf envvars classpath completion version sim",
+    "Other commands": "getconf envvars classpath completion version",
 }
 _MEANT = {
     "start": "cluster up",

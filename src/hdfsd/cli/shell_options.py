@@ -13,7 +13,7 @@ from hdfsd.base.command_syntax import (
     one_of,
 )
 from hdfsd.base.errors import UsageError
-from hdfsd.base.logger_names import LEVELS, parse_level
+from hdfsd.base.logs.logger_names import LEVELS, parse_level
 
 DAEMON_MODES = ("start", "stop", "status")
 DAEMON = Option("--daemon", one_of(DAEMON_MODES))

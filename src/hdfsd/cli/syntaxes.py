@@ -5,8 +5,8 @@ from __future__ import annotations
 from importlib import import_module
 
 from hdfsd.base.command_syntax import Syntax
-from hdfsd.cli.inspect.command_lines import SYNTAXES as TOOLS
 from hdfsd.daemons.command_lines import SYNTAXES as DAEMONS
+from hdfsd.tools.console.command_lines import SYNTAXES as TOOLS
 
 
 def declared_syntax(command: str, module_name: str) -> Syntax:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hdfsd.base.errors import HadoopIllegalArgument
-from hdfsd.wire.messages import acl
+from hdfsd.protocol.wire.messages import acl
 
 AclEntry = acl.AclEntryProto
 ACCESS, DEFAULT = AclEntry.ACCESS, AclEntry.DEFAULT

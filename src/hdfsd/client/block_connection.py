@@ -14,9 +14,9 @@ from hdfsd.base.errors import DataNodeLost, DeadlineExceeded, HdfsdError, LinkEr
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.pipeline import PipelineFailed, Targets, address_of, failed_node, refusing_node
 from hdfsd.client.silence.lost_datanodes import Spares
-from hdfsd.wire.checksum import BytesLike
-from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import (
+from hdfsd.protocol.wire.checksum import BytesLike
+from hdfsd.protocol.wire.messages import data_transfer, hdfs
+from hdfsd.protocol.wire.packets import (
     HEARTBEAT_SEQNO,
     Ack,
     Op,

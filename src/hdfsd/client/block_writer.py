@@ -14,6 +14,7 @@ from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
+from hdfsd.base.config.second_replica import SECOND_REPLICA_KEY, pipeline_min
 from hdfsd.base.errors import HdfsdError, IOFault, NotReplicatedYet
 from hdfsd.client.block_connection import BlockConnection, OutgoingPacket, WriteSetup
 from hdfsd.client.datanodes import DataNodes, name_of
@@ -27,12 +28,11 @@ from hdfsd.client.pipeline import (
     needs_replacement,
 )
 from hdfsd.client.silence.lost_datanodes import Spares
-from hdfsd.config.second_replica import SECOND_REPLICA_KEY, pipeline_min
-from hdfsd.erasure.layout import Layout, layout_of
-from hdfsd.wire.checksum import BytesLike
-from hdfsd.wire.messages import client_namenode, data_transfer, hdfs, security
-from hdfsd.wire.packets import Op, Stage, Status, operation, packet_header
-from hdfsd.wire.storage_policies import LAZY_PERSIST
+from hdfsd.protocol.erasure.layout import Layout, layout_of
+from hdfsd.protocol.wire.checksum import BytesLike
+from hdfsd.protocol.wire.messages import client_namenode, data_transfer, hdfs, security
+from hdfsd.protocol.wire.packets import Op, Stage, Status, operation, packet_header
+from hdfsd.protocol.wire.storage_policies import LAZY_PERSIST
 
 log = logging.getLogger(__name__)
 

@@ -9,21 +9,21 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Protocol
 
+from hdfsd.base.config.replicas.data_port import PER_NODE_MS, DataPortSecurity
+from hdfsd.base.config.settings.client import DataTransferSettings
 from hdfsd.base.errors import DeadlineExceeded, HdfsdError, InvalidEncryptionKey, LinkError
 from hdfsd.base.ids import Address
 from hdfsd.client.encryption_keys import EncryptionKeys, NameNode
 from hdfsd.client.idle_streams import IdleStreams
 from hdfsd.client.silence.lost_datanodes import LostDataNodes, Spares
-from hdfsd.config.replicas.data_port import PER_NODE_MS, DataPortSecurity
-from hdfsd.config.settings.client import DataTransferSettings
-from hdfsd.transfer.handshake import credentials_for
-from hdfsd.transfer.short_circuit import ShortCircuit
-from hdfsd.transfer.stream import Stream
-from hdfsd.transfer.watched_socket import Watch
-from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import client_namenode, data_transfer, hdfs, security
-from hdfsd.wire.packets import Ack, Op, operation
+from hdfsd.protocol.transfer.handshake import credentials_for
+from hdfsd.protocol.transfer.short_circuit import ShortCircuit
+from hdfsd.protocol.transfer.stream import Stream
+from hdfsd.protocol.transfer.watched_socket import Watch
+from hdfsd.protocol.wire.checksum import ChecksumType, ChunkChecksum
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import client_namenode, data_transfer, hdfs, security
+from hdfsd.protocol.wire.packets import Ack, Op, operation
 
 log = logging.getLogger(__name__)
 

@@ -11,7 +11,11 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.base.errors import HdfsdError, IOFault, Unsupported
+from hdfsd.base.ports.http import HttpClient
+from hdfsd.base.ports.key_provider import EncryptedKey, KeyProvider
+from hdfsd.base.ports.network import Network
 from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.encryption_keys import NameNode
@@ -19,13 +23,9 @@ from hdfsd.client.file_reader import FileRanges
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.new_file import RPC_FLAGS, NewFile
 from hdfsd.client.striped.write_rules import check_chunks
-from hdfsd.config.settings.client import ClientSettings
-from hdfsd.ports.http import HttpClient
-from hdfsd.ports.key_provider import EncryptedKey, KeyProvider
-from hdfsd.ports.network import Network
-from hdfsd.rpc.caller import Caller
-from hdfsd.security.encryption import check_file_key, keystream
-from hdfsd.wire.messages import Message, acl, client_namenode, hdfs
+from hdfsd.protocol.rpc.caller import Caller
+from hdfsd.protocol.security.encryption import check_file_key, keystream
+from hdfsd.protocol.wire.messages import Message, acl, client_namenode, hdfs
 
 VERSIONS = (hdfs.ENCRYPTION_ZONES,)
 """The versions that a create request names. Without them, no file is created in a zone."""
@@ -108,7 +108,7 @@ def provider_for(
     prove only its own name, so the KMS must let it impersonate the caller."""
 
     def make(uri: str) -> KeyProvider:
-        from hdfsd.kms.client import key_provider
+        from hdfsd.protocol.kms.client import key_provider
 
         login, user, own = network.login, caller.user, caller.real_user or caller.user
         if login is not None and login.settings.kerberos:

@@ -6,9 +6,9 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+from hdfsd.base.config.replicas.data_port import ENCRYPT_KEY
 from hdfsd.base.errors import SaslFailed
-from hdfsd.config.replicas.data_port import ENCRYPT_KEY
-from hdfsd.wire.messages import Message, client_namenode, hdfs
+from hdfsd.protocol.wire.messages import Message, client_namenode, hdfs
 
 NameNode = Callable[[str, Message], Any]
 """A function that makes one call of ClientProtocol. Any thread may call it."""

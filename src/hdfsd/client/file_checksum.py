@@ -16,13 +16,13 @@ from hdfsd.base.errors import IOFault, LinkError, PeerError, RemoteFault
 from hdfsd.client.datanodes import DataNodes, located_again, name_of
 from hdfsd.client.file_reader import shown_bytes
 from hdfsd.client.pipeline import reason_of
-from hdfsd.transfer.handshake import STALE_CREDENTIALS
-from hdfsd.transfer.replica_reads import require_success
-from hdfsd.transfer.stream import Stream
-from hdfsd.wire.checksum import ChecksumType, appended_crc
-from hdfsd.wire.hadoop_versions import too_old
-from hdfsd.wire.messages import Message, data_transfer, hdfs
-from hdfsd.wire.packets import Op, operation
+from hdfsd.protocol.transfer.handshake import STALE_CREDENTIALS
+from hdfsd.protocol.transfer.replica_reads import require_success
+from hdfsd.protocol.transfer.stream import Stream
+from hdfsd.protocol.wire.checksum import ChecksumType, appended_crc
+from hdfsd.protocol.wire.hadoop_versions import too_old
+from hdfsd.protocol.wire.messages import Message, data_transfer, hdfs
+from hdfsd.protocol.wire.packets import Op, operation
 
 MD5_BYTES = 16
 BUFFER_BYTES_MIN = 32

@@ -28,13 +28,13 @@ from hdfsd.client.datanodes import DataNodes, located_again, name_of, report_cor
 from hdfsd.client.encryption_keys import NameNode
 from hdfsd.client.pipeline import reason_of
 from hdfsd.client.striped.group_reader import StripedFile
-from hdfsd.security.tokens.block_tokens import token_of
-from hdfsd.transfer.handshake import STALE_CREDENTIALS
-from hdfsd.transfer.replica_reads import BadReplica, replied_pieces
-from hdfsd.transfer.watched_socket import Watch
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.messages import client_datanode, client_namenode, data_transfer, hdfs
-from hdfsd.wire.packets import Op, operation
+from hdfsd.protocol.security.tokens.block_tokens import token_of
+from hdfsd.protocol.transfer.handshake import STALE_CREDENTIALS
+from hdfsd.protocol.transfer.replica_reads import BadReplica, replied_pieces
+from hdfsd.protocol.transfer.watched_socket import Watch
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.messages import client_datanode, client_namenode, data_transfer, hdfs
+from hdfsd.protocol.wire.packets import Op, operation
 
 log = logging.getLogger(__name__)
 HANG_FACTOR = 3

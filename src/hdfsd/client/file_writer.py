@@ -22,10 +22,10 @@ from hdfsd.client.encryption_keys import NameNode
 from hdfsd.client.late_start import LateStart
 from hdfsd.client.striped.group_writer import GroupWriter
 from hdfsd.client.striped.write_rules import group_bytes_max
-from hdfsd.transfer.threads import AnyThread, start_thread
-from hdfsd.wire.checksum import BytesLike
-from hdfsd.wire.messages import client_namenode, hdfs
-from hdfsd.wire.packets import PACKET_HEADER_BYTES_MAX
+from hdfsd.protocol.transfer.threads import AnyThread, start_thread
+from hdfsd.protocol.wire.checksum import BytesLike
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
+from hdfsd.protocol.wire.packets import PACKET_HEADER_BYTES_MAX
 
 log = logging.getLogger(__name__)
 LEASE_RENEWAL_MS = 30_000

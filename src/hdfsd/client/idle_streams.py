@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 
-from hdfsd.transfer.stream import Stream
+from hdfsd.protocol.transfer.stream import Stream
 
 IDLE_S_MAX = 3.0
 """The age up to which a connection is reused. By default, DataNodes close it after 4 s."""

@@ -9,7 +9,7 @@ import time
 from collections import deque
 from collections.abc import Callable
 
-from hdfsd.transfer.threads import AnyThread, start_thread
+from hdfsd.protocol.transfer.threads import AnyThread, start_thread
 
 
 class LateStart:

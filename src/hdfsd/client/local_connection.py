@@ -15,7 +15,7 @@ from hdfsd.client.block_connection import (
 )
 from hdfsd.client.datanodes import DataNodes, LocalDataNode
 from hdfsd.client.pipeline import PipelineFailed, Targets, address_of, refusing_node
-from hdfsd.wire.packets import Status
+from hdfsd.protocol.wire.packets import Status
 
 
 class LocalConnection:

@@ -20,8 +20,8 @@ from hdfsd.client.encryption_keys import NameNode
 from hdfsd.client.file_reader import WHOLE, BlockReader
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.striped.group_reader import GroupReader
-from hdfsd.erasure.layout import Layout, layout_of
-from hdfsd.wire.messages import acl, client_namenode, encryption, hdfs
+from hdfsd.protocol.erasure.layout import Layout, layout_of
+from hdfsd.protocol.wire.messages import acl, client_namenode, encryption, hdfs
 
 log = logging.getLogger(__name__)
 

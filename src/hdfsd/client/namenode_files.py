@@ -10,7 +10,7 @@ from hdfsd.client.access import Access, with_mode_entries
 from hdfsd.client.acl_texts import ACCESS, AclEntry
 from hdfsd.client.encryption_keys import NameNode
 from hdfsd.client.replacement import Entry, Files
-from hdfsd.wire.messages import acl, client_namenode, hdfs
+from hdfsd.protocol.wire.messages import acl, client_namenode, hdfs
 
 ACL_BIT = 1 << 12
 """The bit of a permission that Hadoop 2 sends instead of a flag (FsPermissionExtension)."""

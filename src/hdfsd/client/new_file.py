@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from types import MappingProxyType
 
-from hdfsd.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.checksum import ChunkChecksum
 
 FLAGS: Mapping[str, int] = MappingProxyType(
     {

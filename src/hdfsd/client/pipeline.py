@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from typing import Self
 
 from hdfsd.base.errors import DataNodeLost, HdfsdError, LinkError, RemoteFault
-from hdfsd.transfer.handshake import STALE_CREDENTIALS
-from hdfsd.wire.messages import hdfs
-from hdfsd.wire.packets import Stage, Status
+from hdfsd.protocol.transfer.handshake import STALE_CREDENTIALS
+from hdfsd.protocol.wire.messages import hdfs
+from hdfsd.protocol.wire.packets import Stage, Status
 
 SUCCESS = int(Status.SUCCESS)
 RECOVERY_STAGES = {

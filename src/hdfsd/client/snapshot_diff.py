@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from hdfsd.wire.messages import hdfs
+from hdfsd.protocol.wire.messages import hdfs
 
 MODIFIED, CREATED, DELETED, RENAMED = "M", "+", "-", "R"
 FIRST_INDEX = -1

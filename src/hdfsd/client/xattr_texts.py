@@ -6,7 +6,7 @@ import base64
 import re
 
 from hdfsd.base.errors import HadoopIllegalArgument, HdfsdError
-from hdfsd.wire.messages import xattr
+from hdfsd.protocol.wire.messages import xattr
 
 _NAMESPACES = dict(xattr.XAttrProto.XAttrNamespaceProto.items())
 _PREFIX_MIN = 3

@@ -5,11 +5,11 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterable
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.configuration import Configuration
+from hdfsd.daemons.web.kms.acls import ACLS_FILE, acl_doubts, misplaced_rules
 from hdfsd.io.site import policy_file, resource
-from hdfsd.rpc.access.list_review import policy_doubts, site_doubts
-from hdfsd.web.kms.acls import ACLS_FILE, acl_doubts, misplaced_rules
+from hdfsd.protocol.rpc.access.list_review import policy_doubts, site_doubts
 
 
 def doubts_about_policy(conf: Configuration) -> list[str]:

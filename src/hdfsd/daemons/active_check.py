@@ -13,15 +13,15 @@ from contextlib import closing
 from functools import partial
 from http.client import HTTPConnection, HTTPException, HTTPSConnection
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.nameservices import namenodes
+from hdfsd.base.config.web_addresses import TlsAddress
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import namenodes
-from hdfsd.config.web_addresses import TlsAddress
+from hdfsd.base.ports.http import HttpRequest, HttpResponse
+from hdfsd.daemons.web.server.text_responses import text
 from hdfsd.io.http.server_and_client import RealHttpServer
 from hdfsd.io.security.web_tls import ClientTls
-from hdfsd.ports.http import HttpRequest, HttpResponse
-from hdfsd.web.server.text_responses import text
 
 log = logging.getLogger(__name__)
 

@@ -7,7 +7,7 @@ from types import TracebackType
 from rich.console import Console
 from rich.progress import BarColumn, Progress, TaskID, TaskProgressColumn, TimeElapsedColumn
 
-from hdfsd.secondary.workflow import Step
+from hdfsd.namenode.secondary.workflow import Step
 
 
 class CheckpointProgress:

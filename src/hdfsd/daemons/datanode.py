@@ -6,14 +6,15 @@ import socket
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
+from hdfsd.base.config.checks.review import Daemon
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.nameservices import WILDCARDS
+from hdfsd.base.config.protection.security import Role
+from hdfsd.base.config.settings.client import ClientSettings
+from hdfsd.base.config.settings.datanode import DataNodeSettings
+from hdfsd.base.config.web_addresses import WebServer
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.checks.review import Daemon
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import WILDCARDS
-from hdfsd.config.protection.security import Role
-from hdfsd.config.settings.client import ClientSettings
-from hdfsd.config.settings.datanode import DataNodeSettings
-from hdfsd.config.web_addresses import WebServer
+from hdfsd.base.ports.http import Handler
 from hdfsd.daemons.command_lines import DATANODE, DATANODE_REGULAR, DATANODE_ROLLBACK
 from hdfsd.daemons.datanode_webhdfs import MakeWebHdfs, webhdfs_of
 from hdfsd.daemons.impersonation import impersonation_of
@@ -23,6 +24,8 @@ from hdfsd.daemons.run_daemon import MANY_THREADS_SWITCH_S, run_daemon
 from hdfsd.daemons.service_manager import service_manager
 from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings
+from hdfsd.daemons.web.daemons.datanode_pages import DataNodePages
+from hdfsd.daemons.web.metrics.common_beans import CommonBeans
 from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.replicas.dataset import ScanCounts
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch
@@ -35,13 +38,10 @@ from hdfsd.io.network import TcpNetwork
 from hdfsd.io.process.process_figures import this_process
 from hdfsd.io.security.login import daemon_login
 from hdfsd.io.site import addresses_of, configuration_of, is_local_host
-from hdfsd.ports.http import Handler
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.policy import Counted
-from hdfsd.rpc.scheduling.settings import check_server_keys
-from hdfsd.transfer.hosts import family_of
-from hdfsd.web.daemons.datanode_pages import DataNodePages
-from hdfsd.web.metrics.common_beans import CommonBeans
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.rpc.policy import Counted
+from hdfsd.protocol.rpc.scheduling.settings import check_server_keys
+from hdfsd.protocol.transfer.hosts import family_of
 
 USAGE = f"""\
 Usage: hdfsd datanode {DATANODE}

@@ -5,15 +5,18 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.http.web import WebHdfsSettings
+from hdfsd.base.config.settings.client import ClientSettings
+from hdfsd.base.config.settings.datanode import DataNodeSettings
+from hdfsd.base.config.web_addresses import web_addresses
 from hdfsd.base.ids import Address
-from hdfsd.client.known_namenodes import KnownNameNodes
-from hdfsd.client.user_sessions import UserSessions
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.http.web import WebHdfsSettings
-from hdfsd.config.settings.client import ClientSettings
-from hdfsd.config.settings.datanode import DataNodeSettings
-from hdfsd.config.web_addresses import web_addresses
+from hdfsd.base.ports.http import Handler, HttpRequest, HttpResponse
+from hdfsd.client.gateway.known_namenodes import KnownNameNodes
+from hdfsd.client.gateway.user_sessions import UserSessions
 from hdfsd.daemons.real_ports import RealPorts
+from hdfsd.daemons.web.server.upload_origins import UploadOrigins
+from hdfsd.daemons.web.webhdfs.datanode import DataNodeWebHdfs
 from hdfsd.datanode.data_port.local_blocks import LocalBlocks
 from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch
@@ -22,9 +25,6 @@ from hdfsd.datanode.transfer.limits import Limits
 from hdfsd.datanode.transfer.peers import Peers
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.io.site import look_up_hosts
-from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
-from hdfsd.web.server.upload_origins import UploadOrigins
-from hdfsd.web.webhdfs.datanode import DataNodeWebHdfs
 
 PAGE_KEYS = ("dfs.namenode.http-address", "dfs.namenode.https-address")
 

@@ -16,33 +16,39 @@ from dataclasses import replace
 
 import uvloop
 
+from hdfsd.base.config.checks.review import Daemon, review
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.nameservices import WILDCARDS, SharedDirectory, shared_directory_of
+from hdfsd.base.config.protection.security import Role
+from hdfsd.base.config.settings.failover import PAGES_KEY, FailoverSettings, configured_hosts
+from hdfsd.base.config.settings.locks import SERVERS_KEYS, KubernetesSettings, LockKind
+from hdfsd.base.config.web_addresses import url_of
 from hdfsd.base.errors import ConfigError, LinkError
 from hdfsd.base.ids import Address
-from hdfsd.config.checks.review import Daemon, review
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import WILDCARDS, SharedDirectory, shared_directory_of
-from hdfsd.config.protection.security import Role
-from hdfsd.config.settings.failover import PAGES_KEY, FailoverSettings, configured_hosts
-from hdfsd.config.settings.locks import SERVERS_KEYS, KubernetesSettings, LockKind
-from hdfsd.config.web_addresses import url_of
+from hdfsd.base.ports.http import Handler
 from hdfsd.daemons.command_lines import FORCE, FORMAT_LOCK, NON_INTERACTIVE, ZKFC
 from hdfsd.daemons.impersonation import impersonation_of
+from hdfsd.daemons.lock_choice import coordination_of, place_of
 from hdfsd.daemons.readiness import Readiness, controller_readiness
 from hdfsd.daemons.real_ports import RealPorts, keep_addresses, ports_of, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import service_manager
 from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings
+from hdfsd.daemons.web.daemons.controller_pages import ControllerPages
+from hdfsd.daemons.web.metrics.common_beans import CommonBeans
+from hdfsd.daemons.web.metrics.jmx_client import read_transitions
+from hdfsd.daemons.web.metrics.outside_services import OutsideServices
+from hdfsd.daemons.web.server.response_cache import RecentAnswer
 from hdfsd.failover import server
 from hdfsd.failover.address.selector import keep_selected
 from hdfsd.failover.controller import FailoverController
 from hdfsd.failover.elector import ElectionState
-from hdfsd.failover.fence_methods import METHODS_KEY, check_for_directory, parse_methods
+from hdfsd.failover.fence.fence_methods import METHODS_KEY, check_for_directory, parse_methods
 from hdfsd.failover.service import ADMINISTRATORS_KEY
 from hdfsd.failover.target import describe
 from hdfsd.io.http.spare_port import SparePortServer
 from hdfsd.io.java_addresses import host_name, resolved_address, resolved_ips
-from hdfsd.io.locks.choose import coordination_of, place_of
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.process.heartbeat import LocalHeartbeats
 from hdfsd.io.process.process_figures import this_process
@@ -51,14 +57,8 @@ from hdfsd.io.security.login import daemon_login
 from hdfsd.io.shell import RealShell
 from hdfsd.io.site import arrives_at, configuration_of, is_local_host
 from hdfsd.io.ssh import RealSsh
-from hdfsd.ports.http import Handler
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.scheduling.settings import check_server_keys
-from hdfsd.web.daemons.controller_pages import ControllerPages
-from hdfsd.web.metrics.common_beans import CommonBeans
-from hdfsd.web.metrics.jmx_client import read_transitions
-from hdfsd.web.metrics.outside_services import OutsideServices
-from hdfsd.web.server.response_cache import RecentAnswer
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.rpc.scheduling.settings import check_server_keys
 
 log = logging.getLogger(__name__)
 

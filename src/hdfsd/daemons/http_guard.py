@@ -7,26 +7,26 @@ import os
 from collections.abc import Callable
 from functools import partial
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.http.http_authentication import HttpAuthentication
+from hdfsd.base.config.http.web_logins import SingleSignOn, WebLogins
+from hdfsd.base.config.protection.security import Keytab, SecuritySettings
 from hdfsd.base.errors import ConfigError, KerberosFailed
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.http.http_authentication import HttpAuthentication
-from hdfsd.config.http.web_logins import SingleSignOn, WebLogins
-from hdfsd.config.protection.security import Keytab, SecuritySettings
+from hdfsd.base.ports.login import KerberosContext
+from hdfsd.daemons.web.server.access_rules import RULES, Access, Rules, listed_rule
+from hdfsd.daemons.web.server.guard import HttpGuard
+from hdfsd.daemons.web.server.login_guard import LoginGuard
+from hdfsd.daemons.web.server.logins import Logins, PasswordLogins, ShortName, SignOnLogins
+from hdfsd.daemons.web.server.page_access import PageAccess
 from hdfsd.io.clock import RealClock
 from hdfsd.io.security.group_mapping import cached_groups
 from hdfsd.io.security.login import RealLogin, require_readable
 from hdfsd.io.site import impersonation_rules, look_up_hosts
 from hdfsd.io.small_files import read_small
-from hdfsd.ports.login import KerberosContext
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.security.kerberos.names import NameRules
-from hdfsd.security.signed_cookie import CookieSigner, Secrets
-from hdfsd.security.spnego import SERVICE
-from hdfsd.web.server.access_rules import RULES, Access, Rules, listed_rule
-from hdfsd.web.server.guard import HttpGuard
-from hdfsd.web.server.login_guard import LoginGuard
-from hdfsd.web.server.logins import Logins, PasswordLogins, ShortName, SignOnLogins
-from hdfsd.web.server.page_access import PageAccess
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.security.kerberos.names import NameRules
+from hdfsd.protocol.security.signed_cookie import CookieSigner, Secrets
+from hdfsd.protocol.security.spnego import SERVICE
 
 log = logging.getLogger(__name__)
 

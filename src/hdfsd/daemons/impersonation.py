@@ -6,7 +6,7 @@ import logging
 from collections.abc import Mapping, Sequence
 from functools import partial
 
-from hdfsd.config.configuration import Configuration
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.daemons.access_review import doubts_about_policy
 from hdfsd.io.security.group_mapping import cached_groups
 from hdfsd.io.site import (
@@ -16,10 +16,10 @@ from hdfsd.io.site import (
     look_up_hosts,
     policy_of,
 )
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.access.list_review import AUTHORIZATION_KEY
-from hdfsd.rpc.access.service_authorization import ServiceAuthorization
-from hdfsd.rpc.access.service_policy import ServiceRule, service_rules
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.rpc.access.list_review import AUTHORIZATION_KEY
+from hdfsd.protocol.rpc.access.service_authorization import ServiceAuthorization
+from hdfsd.protocol.rpc.access.service_policy import ServiceRule, service_rules
 
 log = logging.getLogger(__name__)
 

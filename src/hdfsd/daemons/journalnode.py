@@ -1,4 +1,5 @@
-"""Adapter. `hdfsd journalnode`: runs journal.server with the settings and ports of this machine."""
+"""Adapter. `hdfsd journalnode`: runs journal.node.server with the settings and ports of this
+machine."""
 
 from __future__ import annotations
 
@@ -11,11 +12,12 @@ from functools import partial
 from pathlib import Path
 
 from hdfsd.base import native
+from hdfsd.base.config.checks.review import Daemon
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection.security import Role
+from hdfsd.base.config.settings.journalnode import JournalNodeSettings
 from hdfsd.base.ids import Address
-from hdfsd.config.checks.review import Daemon
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection.security import Role
-from hdfsd.config.settings.journalnode import JournalNodeSettings
+from hdfsd.base.storage.expected_mounts import refuse_unmounted
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.ignored_words import ignore_words
 from hdfsd.daemons.impersonation import impersonation_of
@@ -25,24 +27,23 @@ from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import service_manager
 from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings
+from hdfsd.daemons.web.daemons.journalnode_pages import JournalNodePages
+from hdfsd.daemons.web.metrics.common_beans import CommonBeans
+from hdfsd.daemons.web.server.response_cache import RecentAnswer
 from hdfsd.io.default_directories import refuse_two_defaults
 from hdfsd.io.files.direct_io import DiskOfLogs
 from hdfsd.io.process.malloc_tuning import return_large_blocks
 from hdfsd.io.process.process_figures import this_process
 from hdfsd.io.security.login import daemon_login
 from hdfsd.io.site import arrives_at, configuration_of
-from hdfsd.journal.server import JournalNodeServer
-from hdfsd.journal.single_batches import answer_single_batch
-from hdfsd.journal.state import JournalState
-from hdfsd.quorum.seat_search import SeatSearch
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.policy import CallPolicy, Stages
-from hdfsd.rpc.scheduling.settings import check_server_keys
-from hdfsd.storage.expected_mounts import refuse_unmounted
-from hdfsd.web.daemons.journalnode_pages import JournalNodePages
-from hdfsd.web.metrics.common_beans import CommonBeans
-from hdfsd.web.server.response_cache import RecentAnswer
-from hdfsd.wire.services import QJOURNAL_PROTOCOL
+from hdfsd.journal.contact.seat_search import SeatSearch
+from hdfsd.journal.node.server import JournalNodeServer
+from hdfsd.journal.node.single_batches import answer_single_batch
+from hdfsd.journal.node.state import JournalState
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.rpc.policy import CallPolicy, Stages
+from hdfsd.protocol.rpc.scheduling.settings import check_server_keys
+from hdfsd.protocol.wire.services import QJOURNAL_PROTOCOL
 
 USAGE = f"""\
 Usage: hdfsd journalnode {SITE}

@@ -6,17 +6,28 @@ import os
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.http.http_authentication import HttpAuthentication
+from hdfsd.base.config.http.http_limits import HttpLimits
+from hdfsd.base.config.http.web_logins import works_without_kerberos
+from hdfsd.base.config.protection.security import Role, SecuritySettings
+from hdfsd.base.config.protection.znode_owners import ZnodeOwners
+from hdfsd.base.config.site_hosts import takeover_hosts
+from hdfsd.base.config.web_addresses import TlsAddress, WebServer
 from hdfsd.base.ids import Address
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.http.http_authentication import HttpAuthentication
-from hdfsd.config.http.http_limits import HttpLimits
-from hdfsd.config.http.web_logins import works_without_kerberos
-from hdfsd.config.protection.security import Role, SecuritySettings
-from hdfsd.config.protection.znode_owners import ZnodeOwners
-from hdfsd.config.site_hosts import takeover_hosts
-from hdfsd.config.web_addresses import TlsAddress, WebServer
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.ports.http import HttpClient, HttpServer
+from hdfsd.base.ports.network import Network
+from hdfsd.base.ports.randomness import Dice
+from hdfsd.base.ports.shared_files import SharedFiles
+from hdfsd.base.ports.znodes import Znodes
 from hdfsd.daemons.http_guard import http_guard, login_guard
 from hdfsd.daemons.service_manager import readiness_now
+from hdfsd.daemons.web.common.daemon_pages import DaemonPages, HttpServerWithDaemonPages
+from hdfsd.daemons.web.server.access_rules import DATANODE_RULES, RULES
+from hdfsd.daemons.web.server.guard import HttpGuard
+from hdfsd.daemons.web.server.login_guard import LoginGuard
 from hdfsd.io import resolver
 from hdfsd.io.clock import RealClock
 from hdfsd.io.files.disk import RealDisk
@@ -30,19 +41,8 @@ from hdfsd.io.security.group_mapping import cached_groups
 from hdfsd.io.security.login import RealLogin, client_login, keytab_login
 from hdfsd.io.security.web_tls import ClientTls, server_tls
 from hdfsd.io.site import current_user
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.disk import Disk
-from hdfsd.ports.http import HttpClient, HttpServer
-from hdfsd.ports.network import Network
-from hdfsd.ports.randomness import Dice
-from hdfsd.ports.shared_files import SharedFiles
-from hdfsd.ports.znodes import Znodes
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.security.signed_cookie import Secrets
-from hdfsd.web.common.daemon_pages import DaemonPages, HttpServerWithDaemonPages
-from hdfsd.web.server.access_rules import DATANODE_RULES, RULES
-from hdfsd.web.server.guard import HttpGuard
-from hdfsd.web.server.login_guard import LoginGuard
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.security.signed_cookie import Secrets
 
 
 @dataclass(frozen=True, slots=True)

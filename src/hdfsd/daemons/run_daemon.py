@@ -24,9 +24,9 @@ from hdfsd.io.process.code_copy import run_from_copy
 from hdfsd.io.process.gc_tuning import collect_while_busy, sparing_collector
 from hdfsd.io.process.logs import logs_in_background, reopen_logs
 from hdfsd.io.security import kept_tickets
-from hdfsd.rpc.connection_budget import CONNECTIONS
-from hdfsd.transfer.hosts import HOSTS
-from hdfsd.transfer.threads import ThreadPool, repeating_failed_starts, start_thread
+from hdfsd.protocol.rpc.connection_budget import CONNECTIONS
+from hdfsd.protocol.transfer.hosts import HOSTS
+from hdfsd.protocol.transfer.threads import ThreadPool, repeating_failed_starts, start_thread
 
 log = logging.getLogger(__name__)
 

@@ -11,10 +11,10 @@ from dataclasses import dataclass
 
 from hdfsd.base import native
 from hdfsd.base.command_parser import Messages, parse_line
+from hdfsd.base.config.checks.review import Daemon
+from hdfsd.base.config.protection.security import Role
+from hdfsd.base.config.settings.secondary import SecondarySettings
 from hdfsd.base.errors import ConnectFailed, UsageError
-from hdfsd.config.checks.review import Daemon
-from hdfsd.config.protection.security import Role
-from hdfsd.config.settings.secondary import SecondarySettings
 from hdfsd.daemons.command_lines import SECONDARY, SITE
 from hdfsd.daemons.ignored_words import ignore_words
 from hdfsd.daemons.real_ports import RealPorts, ports_of, ports_with_conf_page
@@ -22,18 +22,18 @@ from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import report_status
 from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings
+from hdfsd.daemons.web.daemons.secondary_pages import SecondaryPages
+from hdfsd.daemons.web.metrics.common_beans import CommonBeans
 from hdfsd.io.default_directories import refuse_two_defaults
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
 from hdfsd.io.process.malloc_tuning import return_large_blocks
 from hdfsd.io.process.process_figures import this_process
 from hdfsd.io.security.login import daemon_login
 from hdfsd.io.site import configuration_of, is_local_host
-from hdfsd.rpc.scheduling.settings import check_server_keys
-from hdfsd.secondary.server import SecondaryNameNode
-from hdfsd.secondary.workflow import Report
-from hdfsd.standby.checkpoints import Outcome
-from hdfsd.web.daemons.secondary_pages import SecondaryPages
-from hdfsd.web.metrics.common_beans import CommonBeans
+from hdfsd.namenode.secondary.server import SecondaryNameNode
+from hdfsd.namenode.secondary.workflow import Report
+from hdfsd.namenode.standby.checkpoints import Outcome
+from hdfsd.protocol.rpc.scheduling.settings import check_server_keys
 
 USAGE = f"""\
 Usage: hdfsd secondarynamenode {SITE} [OPTION] ...

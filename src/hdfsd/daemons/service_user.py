@@ -13,8 +13,8 @@ import shlex
 from collections.abc import Iterable
 from pathlib import Path
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.configuration import Configuration
 
 KEY = "hdfsd.service.user"
 UNIT = Path("/etc/systemd/system/hdfsd@.service")

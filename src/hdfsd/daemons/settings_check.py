@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import logging
 
+from hdfsd.base.config.checks.review import Daemon, review
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import NotBuilt
-from hdfsd.config.checks.review import Daemon, review
-from hdfsd.config.configuration import Configuration
 from hdfsd.io.process.recent_errors import keep_recent_errors
-from hdfsd.rpc.access.list_review import site_doubts
+from hdfsd.protocol.rpc.access.list_review import site_doubts
 
 log = logging.getLogger(__name__)
 

@@ -22,14 +22,14 @@ from collections.abc import Sequence
 from contextlib import closing, suppress
 from ipaddress import IPv4Address
 
-from hdfsd.base.errors import ConfigError
-from hdfsd.config.nameservices import local_namenode, namenodes
-from hdfsd.config.settings.floating_address import (
+from hdfsd.base.config.nameservices import local_namenode, namenodes
+from hdfsd.base.config.settings.floating_address import (
     ADDRESS_KEY,
     TICKLER_PORT_KEY,
     floating_address,
     tickler_port,
 )
+from hdfsd.base.errors import ConfigError
 from hdfsd.daemons.active_check import ActiveCheck
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.readiness import Readiness

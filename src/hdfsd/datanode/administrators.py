@@ -6,8 +6,8 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Collection
 
 from hdfsd.base.errors import AccessControl
-from hdfsd.rpc.connection import Caller
-from hdfsd.security.sasl import AuthMethod
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.security.sasl import AuthMethod
 
 
 class Administrators:

@@ -12,10 +12,11 @@ import logging
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
+from hdfsd.base.config.fields import DAY_MS
+from hdfsd.base.config.nameservices import NameNodeAddresses
+from hdfsd.base.config.settings.datanode import DataNodeSettings
 from hdfsd.base.ids import Address, Block, NodeId
-from hdfsd.config.fields import DAY_MS
-from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.config.settings.datanode import DataNodeSettings
+from hdfsd.base.ports.process import ProcessPorts
 from hdfsd.datanode.copies.reconstruction import Reconstructions
 from hdfsd.datanode.data_port.xceiver import XceiverServer
 from hdfsd.datanode.disk.volume import Volume
@@ -33,10 +34,9 @@ from hdfsd.datanode.upkeep.block_scanner import BlockScanner, ScanSettings
 from hdfsd.datanode.upkeep.directory_scanner import DirectoryScanner
 from hdfsd.datanode.upkeep.locked_replicas import CacheTotals, open_cache
 from hdfsd.datanode.upkeep.volume_checker import VolumeChecker
-from hdfsd.ports.process import ProcessPorts
-from hdfsd.rpc.client import ClientLimits, RpcClient
-from hdfsd.wire.messages import erasure_coding, hdfs
-from hdfsd.wire.services import DATANODE_LIFELINE_PROTOCOL, DATANODE_PROTOCOL
+from hdfsd.protocol.rpc.calling.client import ClientLimits, RpcClient
+from hdfsd.protocol.wire.messages import erasure_coding, hdfs
+from hdfsd.protocol.wire.services import DATANODE_LIFELINE_PROTOCOL, DATANODE_PROTOCOL
 
 log = logging.getLogger(__name__)
 

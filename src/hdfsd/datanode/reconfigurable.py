@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import fields
 
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.replicas.data_port import LimitSettings
-from hdfsd.config.replicas.outliers import OutlierSettings
-from hdfsd.config.replicas.volumes import DiskBalancerSettings
-from hdfsd.config.settings.datanode import DataNodeSettings
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.replicas.data_port import LimitSettings
+from hdfsd.base.config.replicas.outliers import OutlierSettings
+from hdfsd.base.config.replicas.volumes import DiskBalancerSettings
+from hdfsd.base.config.settings.datanode import DataNodeSettings
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer
 from hdfsd.datanode.namenodes.nameservice import Nameservice, Served
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch
 from hdfsd.datanode.transfer.limits import Limits
-from hdfsd.rpc.reconfiguration import Apply
+from hdfsd.protocol.rpc.reconfiguration import Apply
 
 INTERVALS = ("dfs.blockreport.intervalMsec", "dfs.heartbeat.interval")
 DISK_BALANCER = ("dfs.disk.balancer.enabled", "dfs.disk.balancer.plan.valid.interval")

@@ -8,6 +8,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from itertools import count
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.nameservices import NameNodeAddresses
+from hdfsd.base.config.settings.datanode import DataNodeSettings
 from hdfsd.base.errors import (
     ConfigError,
     DisallowedDatanode,
@@ -17,9 +20,9 @@ from hdfsd.base.errors import (
     one_error,
 )
 from hdfsd.base.ids import Address
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.config.settings.datanode import DataNodeSettings
+from hdfsd.base.ports.http import Handler
+from hdfsd.base.ports.network import Listener
+from hdfsd.base.ports.process import ProcessPorts
 from hdfsd.datanode.admin_commands import Orders
 from hdfsd.datanode.administrators import Administrators
 from hdfsd.datanode.block_pool import BlockPool, Shared
@@ -50,16 +53,13 @@ from hdfsd.datanode.upkeep.list_saver import save_lists
 from hdfsd.datanode.upkeep.volume_changes import VolumeChanges
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.datanode.volumes.volume_list import open_volumes
-from hdfsd.ports.http import Handler
-from hdfsd.ports.network import Listener
-from hdfsd.ports.process import ProcessPorts
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.policy import CallPolicy, Counted
-from hdfsd.rpc.reconfiguration import Reconfiguration
-from hdfsd.rpc.server import RpcServer, ServerLimits
-from hdfsd.security.tokens.block_keys import DataNodeKeys
-from hdfsd.wire.messages import hdfs
-from hdfsd.wire.services import (
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.rpc.policy import CallPolicy, Counted
+from hdfsd.protocol.rpc.reconfiguration import Reconfiguration
+from hdfsd.protocol.rpc.server import RpcServer, ServerLimits
+from hdfsd.protocol.security.tokens.block_keys import DataNodeKeys
+from hdfsd.protocol.wire.messages import hdfs
+from hdfsd.protocol.wire.services import (
     CLIENT_DATANODE_PROTOCOL,
     INTER_DATANODE_PROTOCOL,
 )

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Sequence
 
 from hdfsd.base.errors import InvalidToken, IOFault, ReplicaNotFound, RetriableError
+from hdfsd.base.ports.clock import Clock
 from hdfsd.datanode.admin_commands import Orders
 from hdfsd.datanode.administrators import Administrators
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer
@@ -16,14 +17,13 @@ from hdfsd.datanode.namenodes.nameservice import Nameservice, Served
 from hdfsd.datanode.namenodes.recoverer import init_replica_recovery, update_replica_under_recovery
 from hdfsd.datanode.replicas.dataset import Dataset
 from hdfsd.datanode.replicas.replica import NOT_LOADED, visible_length
-from hdfsd.ports.clock import Clock
-from hdfsd.rpc.caller import Caller
-from hdfsd.rpc.reconfiguration import Reconfiguration, ReconfigurationHandlers
-from hdfsd.rpc.server import Call
-from hdfsd.security.sasl import AuthMethod, TokenOwner
-from hdfsd.security.tokens.block_keys import DataNodeKeys, check_rights
-from hdfsd.security.tokens.block_tokens import AccessMode, BlockTokenIdentifier, excerpt
-from hdfsd.wire.messages import client_datanode, hdfs, inter_datanode
+from hdfsd.protocol.rpc.caller import Caller
+from hdfsd.protocol.rpc.reconfiguration import Reconfiguration, ReconfigurationHandlers
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.security.sasl import AuthMethod, TokenOwner
+from hdfsd.protocol.security.tokens.block_keys import DataNodeKeys, check_rights
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode, BlockTokenIdentifier, excerpt
+from hdfsd.protocol.wire.messages import client_datanode, hdfs, inter_datanode
 
 RECENT_FAILURE_MS = 600_000
 """The time after the failure of a volume during which clients may still have locations on it."""

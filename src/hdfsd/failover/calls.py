@@ -10,16 +10,21 @@ from typing import Any, Protocol, runtime_checkable
 
 from hdfsd.base.errors import ConnectFailed, IOFault, ServiceFailed
 from hdfsd.base.ids import Address, StorageInfo
+from hdfsd.base.ports.network import Network
+from hdfsd.base.ports.randomness import Dice
 from hdfsd.failover.policy import ServiceState
-from hdfsd.ports.network import Network
-from hdfsd.ports.randomness import Dice
-from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.intended_host import meant_for, wrong_address
-from hdfsd.storage.journal_members import MISSES_JOURNALS, details_in, namespace_of, storage_in
-from hdfsd.wire.integers import uint32
-from hdfsd.wire.messages import Message, generic_refresh, ha_service, zkfc
-from hdfsd.wire.services import GENERIC_REFRESH_PROTOCOL, HA_SERVICE_PROTOCOL, ZKFC_PROTOCOL
-from hdfsd.wire.status_texts import IN_SAFE_MODE
+from hdfsd.journal.rules.members import MISSES_JOURNALS, namespace_of, storage_in
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.rpc.intended_host import meant_for, wrong_address
+from hdfsd.protocol.wire.attachments import details_in
+from hdfsd.protocol.wire.integers import uint32
+from hdfsd.protocol.wire.messages import Message, generic_refresh, ha_service, zkfc
+from hdfsd.protocol.wire.services import (
+    GENERIC_REFRESH_PROTOCOL,
+    HA_SERVICE_PROTOCOL,
+    ZKFC_PROTOCOL,
+)
+from hdfsd.protocol.wire.status_texts import IN_SAFE_MODE
 
 CONNECT_CHECKS = 8
 """How often `reach` checks the connection before it gives up. A process that is short of processor

@@ -13,6 +13,15 @@ from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from typing import Any, Protocol
 
 from hdfsd.base.errors import HdfsdError, LinkError
+from hdfsd.base.ports.coordination import (
+    Coordination,
+    ElectionLost,
+    LockView,
+    RebuildableLock,
+    RehearsingLock,
+    SeizableLock,
+    SessionState,
+)
 from hdfsd.failover.causes import OWN_BREADCRUMB
 from hdfsd.failover.elector import (
     REST_MS,
@@ -27,15 +36,6 @@ from hdfsd.failover.elector import (
 )
 from hdfsd.failover.precedence import Precedence
 from hdfsd.failover.target import LOST_BREADCRUMB
-from hdfsd.ports.coordination import (
-    Coordination,
-    ElectionLost,
-    LockView,
-    RebuildableLock,
-    RehearsingLock,
-    SeizableLock,
-    SessionState,
-)
 
 log = logging.getLogger(__name__)
 

@@ -13,14 +13,25 @@ from contextlib import suppress
 from typing import Any
 
 from hdfsd import __version__
+from hdfsd.base.config.nameservices import NameNodeAddresses
+from hdfsd.base.config.settings.failover import FailoverSettings
 from hdfsd.base.errors import HdfsdError
-from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.config.settings.failover import FailoverSettings
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.coordination import Coordination
+from hdfsd.base.ports.heartbeat import Heartbeats
+from hdfsd.base.ports.shell import Shell
+from hdfsd.base.ports.ssh import Ssh
 from hdfsd.failover.calls import Clients, ServiceStatus
 from hdfsd.failover.candidate import Candidate, ElectionFailed
 from hdfsd.failover.delayed_candidate import DelayedCandidate
 from hdfsd.failover.elector import ElectionState, ElectionStep, EventKind
-from hdfsd.failover.fencing import AddressesOf, AddressText, FencingPorts, no_addresses, unresolved
+from hdfsd.failover.fence.fencing import (
+    AddressesOf,
+    AddressText,
+    FencingPorts,
+    no_addresses,
+    unresolved,
+)
 from hdfsd.failover.graceful_failover import GracefulFailover
 from hdfsd.failover.health import HealthState
 from hdfsd.failover.heartbeat_watch import HeartbeatWatch
@@ -33,11 +44,6 @@ from hdfsd.failover.takeover.handover import Handover
 from hdfsd.failover.takeover.questions import NameNodeQuestions
 from hdfsd.failover.takeover.watch import HolderWatch
 from hdfsd.failover.target import describe, encode, resolve
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.coordination import Coordination
-from hdfsd.ports.heartbeat import Heartbeats
-from hdfsd.ports.shell import Shell
-from hdfsd.ports.ssh import Ssh
 
 log = logging.getLogger(__name__)
 

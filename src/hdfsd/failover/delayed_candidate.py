@@ -5,13 +5,13 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterator, Sequence
 
+from hdfsd.base.config.nameservices import NameNodeAddresses
 from hdfsd.base.errors import HdfsdError
-from hdfsd.config.nameservices import NameNodeAddresses
+from hdfsd.base.ports.clock import Clock
 from hdfsd.failover.calls import Clients, ServiceStatus
 from hdfsd.failover.policy import ServiceState
 from hdfsd.failover.readiness import PeerStatus, decide
 from hdfsd.failover.target import describe
-from hdfsd.ports.clock import Clock
 
 STATUS_TIMEOUT_MS = 2000
 """The time limit for a NameNode's answer about its state."""

@@ -23,7 +23,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum
 
-from hdfsd.ports.coordination import Breadcrumb
+from hdfsd.base.ports.coordination import Breadcrumb
 
 REST_MS = 1000
 """The pause after a failed attempt, which gives other candidates a chance

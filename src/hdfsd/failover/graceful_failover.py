@@ -8,9 +8,9 @@ from __future__ import annotations
 import asyncio
 import logging
 
+from hdfsd.base.config.nameservices import NameNodeAddresses
+from hdfsd.base.config.settings.failover import FailoverSettings
 from hdfsd.base.errors import ConnectFailed, HdfsdError, LinkError, OutcomeUnknown, ServiceFailed
-from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.failover.calls import Clients, ServiceStatus, ZkfcClient, reach
 from hdfsd.failover.candidate import Candidate
 from hdfsd.failover.delayed_candidate import obstacle_of, status_of
@@ -18,8 +18,8 @@ from hdfsd.failover.health import HealthState
 from hdfsd.failover.history import Attempt, History
 from hdfsd.failover.policy import INELIGIBLE, Policy, ServiceState
 from hdfsd.failover.target import describe, resolve
-from hdfsd.wire.extension_ids import CATCH_UP
-from hdfsd.wire.status_texts import BY_COMMAND
+from hdfsd.protocol.wire.extension_ids import CATCH_UP
+from hdfsd.protocol.wire.status_texts import BY_COMMAND
 
 log = logging.getLogger(__name__)
 

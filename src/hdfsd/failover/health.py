@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum
 
-from hdfsd.config.settings.failover import HealthSettings
+from hdfsd.base.config.settings.failover import HealthSettings
 
 
 class HealthState(Enum):

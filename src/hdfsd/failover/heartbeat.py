@@ -22,7 +22,7 @@ applies if nothing is known about the process (another pid namespace).
 
 from __future__ import annotations
 
-from hdfsd.ports.heartbeat import BEAT_MS, Beat, Evidence
+from hdfsd.base.ports.heartbeat import BEAT_MS, Beat, Evidence
 
 TICK_MS = 250
 """How often `tick` must be called."""

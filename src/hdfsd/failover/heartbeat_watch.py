@@ -7,9 +7,9 @@ import logging
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import Address
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.heartbeat import HeartbeatLink, Heartbeats
 from hdfsd.failover.heartbeat import TICK_MS, HeartbeatState
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.heartbeat import HeartbeatLink, Heartbeats
 
 log = logging.getLogger(__name__)
 

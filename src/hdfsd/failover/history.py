@@ -8,10 +8,10 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 
 from hdfsd.base.errors import HdfsdError
+from hdfsd.base.ports.clock import Clock
 from hdfsd.failover.elector import ElectionStep
-from hdfsd.failover.fencing import FenceAttempt
+from hdfsd.failover.fence.fencing import FenceAttempt
 from hdfsd.failover.timeline import Failover, Moment, Timeline
-from hdfsd.ports.clock import Clock
 
 log = logging.getLogger(__name__)
 

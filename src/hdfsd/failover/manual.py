@@ -9,11 +9,11 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable
 
+from hdfsd.base.config.nameservices import NameNodeAddresses
 from hdfsd.base.errors import HdfsdError, HealthCheckFailed
-from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.failover.calls import Clients, RequestSource
-from hdfsd.failover.fence_methods import Subject
-from hdfsd.failover.fencing import Fencer, FencingFailed
+from hdfsd.failover.fence.fence_methods import Subject
+from hdfsd.failover.fence.fencing import Fencer, FencingFailed
 from hdfsd.failover.policy import ServiceState
 from hdfsd.failover.target import describe
 

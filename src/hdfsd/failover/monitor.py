@@ -7,6 +7,7 @@ import logging
 from collections.abc import Callable, Coroutine
 from typing import Any
 
+from hdfsd.base.config.settings.failover import HealthSettings
 from hdfsd.base.errors import (
     ConnectFailed,
     DeadlineExceeded,
@@ -14,7 +15,6 @@ from hdfsd.base.errors import (
     HealthCheckFailed,
     OutcomeUnknown,
 )
-from hdfsd.config.settings.failover import HealthSettings
 from hdfsd.failover.calls import HaClient, ServiceStatus
 from hdfsd.failover.health import Health, HealthState, HealthStep, NextCheck, Observation
 from hdfsd.failover.heartbeat_watch import HeartbeatWatch

@@ -10,20 +10,20 @@ import json
 import logging
 from collections.abc import Awaitable, Callable, Container
 
+from hdfsd.base.config.nameservices import NameNodeAddresses
+from hdfsd.base.config.settings.failover import FailoverSettings
+from hdfsd.base.config.settings.locks import CONFIRMED_MS
 from hdfsd.base.errors import CorruptData, HdfsdError, ServiceFailed, StorageError
-from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.config.settings.failover import FailoverSettings
-from hdfsd.config.settings.locks import CONFIRMED_MS
 from hdfsd.failover.calls import RequestSource
 from hdfsd.failover.causes import FormerController, cause_of
 from hdfsd.failover.delayed_candidate import status_of
 from hdfsd.failover.elector import ElectionState
-from hdfsd.failover.fencing import Fencer, FencingFailed, FencingPlan, FencingPorts
-from hdfsd.failover.former_host import is_other_machine
+from hdfsd.failover.fence.fencing import Fencer, FencingFailed, FencingPlan, FencingPorts
+from hdfsd.failover.fence.former_host import is_other_machine
 from hdfsd.failover.history import History
 from hdfsd.failover.policy import Policy, ServiceState
 from hdfsd.failover.target import FORMAT_CURE, LOST_BREADCRUMB, decode, describe, on_host, resolve
-from hdfsd.wire.extension_ids import EXPLAIN
+from hdfsd.protocol.wire.extension_ids import EXPLAIN
 
 log = logging.getLogger(__name__)
 

@@ -9,11 +9,11 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 
-from hdfsd.config.settings.failover import FailoverSettings
+from hdfsd.base.config.settings.failover import FailoverSettings
+from hdfsd.base.ports.clock import Clock
 from hdfsd.failover.calls import Clients, ServiceStatus
 from hdfsd.failover.delayed_candidate import obstacle_of, pauses_s, peer_statuses, status_of
 from hdfsd.failover.readiness import decide, serving_peer
-from hdfsd.ports.clock import Clock
 
 
 class Precedence:

@@ -6,14 +6,21 @@ import logging
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.failover import FailoverSettings
+from hdfsd.base.config.settings.namenode import QuorumSettings
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import NamespaceInfo, StorageInfo
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.failover import FailoverSettings
-from hdfsd.config.settings.namenode import QuorumSettings
+from hdfsd.base.ports.coordination import Coordination, SeizableLock
+from hdfsd.base.ports.heartbeat import Heartbeats
+from hdfsd.base.ports.http import Handler
+from hdfsd.base.ports.network import Listener
+from hdfsd.base.ports.process import ProcessPorts
+from hdfsd.base.ports.shell import Shell
+from hdfsd.base.ports.ssh import Ssh
 from hdfsd.failover.calls import RpcClients
 from hdfsd.failover.controller import FailoverController
-from hdfsd.failover.fencing import AddressesOf, AddressText, no_addresses, unresolved
+from hdfsd.failover.fence.fencing import AddressesOf, AddressText, no_addresses, unresolved
 from hdfsd.failover.service import (
     ExplanationService,
     ZkfcProtocolService,
@@ -22,18 +29,11 @@ from hdfsd.failover.service import (
 from hdfsd.failover.takeover.questions import NameNodeQuestions
 from hdfsd.failover.takeover.watch import HolderWatch
 from hdfsd.failover.target import describe
-from hdfsd.ports.coordination import Coordination, SeizableLock
-from hdfsd.ports.heartbeat import Heartbeats
-from hdfsd.ports.http import Handler
-from hdfsd.ports.network import Listener
-from hdfsd.ports.process import ProcessPorts
-from hdfsd.ports.shell import Shell
-from hdfsd.ports.ssh import Ssh
-from hdfsd.quorum.channels import JournalChannels
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.policy import CallPolicy
-from hdfsd.rpc.server import RpcServer
-from hdfsd.wire.services import GENERIC_REFRESH_PROTOCOL, ZKFC_PROTOCOL
+from hdfsd.journal.quorum.channels import JournalChannels
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.rpc.policy import CallPolicy
+from hdfsd.protocol.rpc.server import RpcServer
+from hdfsd.protocol.wire.services import GENERIC_REFRESH_PROTOCOL, ZKFC_PROTOCOL
 
 log = logging.getLogger(__name__)
 

@@ -8,13 +8,13 @@ from collections.abc import Callable, Collection
 
 from hdfsd.base.errors import AccessControl
 from hdfsd.failover.controller import FailoverController
-from hdfsd.rpc.coverage import partial
-from hdfsd.rpc.intended_host import require_intended
-from hdfsd.rpc.reconfiguration import answer_extension_call
-from hdfsd.rpc.server import Call
-from hdfsd.wire.extension_ids import COVERAGE, EXPLAIN, HAND_OVER
-from hdfsd.wire.integers import int32
-from hdfsd.wire.messages import generic_refresh, zkfc
+from hdfsd.protocol.rpc.coverage import partial
+from hdfsd.protocol.rpc.intended_host import require_intended
+from hdfsd.protocol.rpc.reconfiguration import answer_extension_call
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.wire.extension_ids import COVERAGE, EXPLAIN, HAND_OVER
+from hdfsd.protocol.wire.integers import int32
+from hdfsd.protocol.wire.messages import generic_refresh, zkfc
 
 log = logging.getLogger(__name__)
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 
+from hdfsd.base.config.nameservices import NameNodeAddresses
 from hdfsd.base.errors import ConfigError, CorruptData
 from hdfsd.base.ids import Address
-from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.wire.messages import DecodeError, ha_zk_info
+from hdfsd.protocol.wire.messages import DecodeError, ha_zk_info
 
 ActiveNodeInfo = ha_zk_info.ActiveNodeInfo
 FORMAT_CURE = "stop all controllers and run zkfc -formatZK"

@@ -9,11 +9,11 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from typing import BinaryIO
 
+from hdfsd.client.fs.local_filesystem import LocalFileSystem
+from hdfsd.client.fs.os_errors import os_errors
+from hdfsd.client.fs.replaced_files import LocalFiles
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.replacement import Replacement
-from hdfsd.fs.local_filesystem import LocalFileSystem
-from hdfsd.fs.os_errors import os_errors
-from hdfsd.fs.replaced_files import LocalFiles
 
 _NEW = NewFile(FLAGS["CREATE"] | FLAGS["OVERWRITE"], 0o666, 0o666, keeps_access=True)
 

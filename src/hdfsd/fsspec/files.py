@@ -14,10 +14,10 @@ from fsspec import AbstractFileSystem
 from fsspec.spec import AbstractBufferedFile
 
 from hdfsd.client.file_writer import FileWriter
+from hdfsd.client.fs.os_errors import os_errors
+from hdfsd.client.fs.session import Upload
+from hdfsd.client.fs.wrappers import close_wrappers
 from hdfsd.client.replacement import Replacement
-from hdfsd.fs.os_errors import os_errors
-from hdfsd.fs.session import Upload
-from hdfsd.fs.wrappers import close_wrappers
 from hdfsd.fsspec.read_ahead import ReadAhead
 
 if TYPE_CHECKING:

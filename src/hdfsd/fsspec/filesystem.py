@@ -22,16 +22,16 @@ from fsspec.callbacks import DEFAULT_CALLBACK, Callback
 from fsspec.utils import isfilelike, stringify_path
 
 from hdfsd.base import paths, uris
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.base.errors import ConfigError, HdfsdError, NotBuilt
 from hdfsd.base.ids import Address
 from hdfsd.client.file_reader import FileRanges
+from hdfsd.client.fs.clusters import Clusters
+from hdfsd.client.fs.filesystem_types import FileSystem, NotFound, status_or_none
+from hdfsd.client.fs.mount_table import has_table
+from hdfsd.client.fs.os_errors import os_error, os_errors
+from hdfsd.client.namenodes.proxy import namenodes_behind
 from hdfsd.client.new_file import FLAGS, NewFile
-from hdfsd.client.proxy import namenodes_behind
-from hdfsd.config.settings.client import ClientSettings
-from hdfsd.fs.clusters import Clusters
-from hdfsd.fs.filesystem_types import FileSystem, NotFound, status_or_none
-from hdfsd.fs.mount_table import has_table
-from hdfsd.fs.os_errors import os_error, os_errors
 from hdfsd.fsspec import infos, locations
 from hdfsd.fsspec.downloads import local_file
 from hdfsd.fsspec.files import ReadFile, WriteFile

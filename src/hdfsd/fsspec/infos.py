@@ -10,9 +10,9 @@ import stat
 from typing import Any
 
 from hdfsd.base import native
-from hdfsd.fs.filesystem_types import FileStatus, FileSystem
-from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.wire.messages import hdfs
+from hdfsd.client.fs.filesystem_types import FileStatus, FileSystem
+from hdfsd.client.fs.filesystems import HdfsFileSystem
+from hdfsd.protocol.wire.messages import hdfs
 
 Info = dict[str, Any]
 _IS_DIR = hdfs.HdfsFileStatusProto.IS_DIR

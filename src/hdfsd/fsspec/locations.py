@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from hdfsd.base import uris
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.configuration import Configuration
-from hdfsd.fs.mount_table import MountTable, has_table
+from hdfsd.client.fs.mount_table import MountTable, has_table
 
 SCHEME = "hdfsd"
 

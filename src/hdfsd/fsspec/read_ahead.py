@@ -17,9 +17,9 @@ from fsspec.caching import BaseCache
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.client.file_reader import FileRanges
-from hdfsd.fs.os_errors import os_error
-from hdfsd.fs.paused_reads import PausedReads
-from hdfsd.fs.session import Session
+from hdfsd.client.fs.os_errors import os_error
+from hdfsd.client.fs.paused_reads import PausedReads
+from hdfsd.client.fs.session import Session
 
 GROWTH = 8
 """The size of a request, as a multiple of the bytes that were read in order before it."""

@@ -10,12 +10,12 @@ from fsspec.transaction import Transaction
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.client.file_writer import FileWriter
+from hdfsd.client.fs.clusters import Clusters
 from hdfsd.client.namenode_files import NameNodeFiles
 from hdfsd.client.new_file import NewFile
 from hdfsd.client.replacement import Replacement
-from hdfsd.fs.clusters import Clusters
 from hdfsd.fsspec.files import WriteFile
-from hdfsd.wire.messages import Message
+from hdfsd.protocol.wire.messages import Message
 
 
 class WholeFile(ExitStack):

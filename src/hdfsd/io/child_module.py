@@ -9,7 +9,7 @@ import sys
 from contextlib import suppress
 from pathlib import Path
 
-from hdfsd.transfer.threads import start_thread
+from hdfsd.protocol.transfer.threads import start_thread
 
 PYTHON = os.path.realpath(sys.executable)
 """The interpreter's real path. An upgrade may remove the virtual environment's link to it."""

@@ -11,7 +11,7 @@ import concurrent.futures
 from collections.abc import Callable
 from typing import TypeVar
 
-from hdfsd.transfer.threads import start_thread
+from hdfsd.protocol.transfer.threads import start_thread
 
 T = TypeVar("T")
 

@@ -12,10 +12,10 @@ import os
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.fields import is_set
 from hdfsd.base.errors import ConfigError
-from hdfsd.base.java_options import Given
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.fields import is_set
+from hdfsd.base.java.java_options import Given
 
 PARENT_KEY, JOURNAL_KEY = "hadoop.tmp.dir", "dfs.journalnode.edits.dir"
 NAMES = {

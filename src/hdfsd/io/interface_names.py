@@ -7,7 +7,7 @@ import logging
 import socket
 import struct
 
-from hdfsd.config.configuration import Configuration
+from hdfsd.base.config.configuration import Configuration
 
 log = logging.getLogger(__name__)
 _SIOCGIFADDR = 0x8915

@@ -11,7 +11,7 @@ from typing import TypeVar
 from hdfsd.base.ids import Address
 from hdfsd.base.ip_literals import is_ip
 from hdfsd.io import resolver
-from hdfsd.transfer.threads import ThreadPool
+from hdfsd.protocol.transfer.threads import ThreadPool
 
 LOOK_UP_S = 1.0
 """The time limit for looking up a name during a failover."""

@@ -7,7 +7,7 @@ import pwd
 from collections.abc import Mapping
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.base.java_options import (
+from hdfsd.base.java.java_options import (
     COMMAND_VARIABLE,
     has_options,
     own_properties,

@@ -7,7 +7,7 @@ import socket
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
 from hdfsd.io import resolver
-from hdfsd.transfer.hosts import listening_sockets
+from hdfsd.protocol.transfer.hosts import listening_sockets
 
 
 async def listen_at(

@@ -15,15 +15,15 @@ from typing import TypeVar
 
 from hdfsd.base.errors import ConnectFailed, HostUnknown
 from hdfsd.base.ids import Address
+from hdfsd.base.ports.login import Login
+from hdfsd.base.ports.network import NO_HOST
 from hdfsd.io import resolver
 from hdfsd.io.http.spare_port import reclaimed
 from hdfsd.io.listening import listen_at
 from hdfsd.io.shared_names import look_up_shared_name
 from hdfsd.io.tcp_links import find_probe, watch_link
-from hdfsd.ports.login import Login
-from hdfsd.ports.network import NO_HOST
-from hdfsd.transfer.hosts import family_of, is_redirected
-from hdfsd.transfer.link_renewal import connect_promptly
+from hdfsd.protocol.transfer.hosts import family_of, is_redirected
+from hdfsd.protocol.transfer.link_renewal import connect_promptly
 
 P = TypeVar("P", bound=asyncio.BaseProtocol)
 

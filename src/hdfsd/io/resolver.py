@@ -23,7 +23,7 @@ from hdfsd.base.last_good import Fetched, Health
 from hdfsd.io.clock import RealClock
 from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.io.renewals import NoThread, Renewed
-from hdfsd.transfer.hosts import ask_system, endpoints_in, is_redirected
+from hdfsd.protocol.transfer.hosts import ask_system, endpoints_in, is_redirected
 
 FRESH_MS = 1_000
 """The time for which an answer is used without a new look-up."""

@@ -6,9 +6,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from functools import partial
 
+from hdfsd.base.config.nameservices import JournalAddress
+from hdfsd.base.config.shared_names import FoundHost, SharedName
 from hdfsd.base.ids import Address
-from hdfsd.config.nameservices import JournalAddress
-from hdfsd.config.shared_names import FoundHost, SharedName
 from hdfsd.io import resolver
 from hdfsd.io.daemon_threads import in_daemon_thread
 

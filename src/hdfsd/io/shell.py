@@ -7,7 +7,7 @@ import os
 import signal
 from collections.abc import Mapping
 
-from hdfsd.ports.shell import OUTPUT_BYTES_MAX, ShellResult
+from hdfsd.base.ports.shell import OUTPUT_BYTES_MAX, ShellResult
 
 EXIT_CODE_KILLED = -1
 DRAIN_S = 0.5

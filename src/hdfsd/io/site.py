@@ -22,18 +22,18 @@ from pathlib import Path
 from stat import S_ISDIR
 
 from hdfsd.base import uris
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.loopback_site import loopback_defaults
+from hdfsd.base.config.nameservices import WILDCARDS
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.loopback_site import loopback_defaults
-from hdfsd.config.nameservices import WILDCARDS
 from hdfsd.io import resolver
 from hdfsd.io.default_directories import lasting_defaults
 from hdfsd.io.java_addresses import LOOK_UPS_AT_ONCE
 from hdfsd.io.java_properties import java_properties, system_user, with_option_files
 from hdfsd.io.site_variables import site_variables, unused_variables
 from hdfsd.io.small_files import read_small
-from hdfsd.security.proxy_users import PREFIX, ProxyUser, proxy_users
-from hdfsd.transfer.hosts import family_of, place_of
+from hdfsd.protocol.security.proxy_users import PREFIX, ProxyUser, proxy_users
+from hdfsd.protocol.transfer.hosts import family_of, place_of
 
 log = logging.getLogger(__name__)
 

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from functools import cache
 from typing import NamedTuple
 
-from hdfsd.config.keys import DEPRECATED, KEYS
+from hdfsd.base.config.keys import DEPRECATED, KEYS
 
 _OWN_FILE = (
     "(?:core|hdfs|httpfs|kms)[-_.]site|kms[-_.]acls|hadoop[-_.]policy|ssl[-_.](?:client|server)"

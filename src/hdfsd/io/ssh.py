@@ -14,11 +14,11 @@ from contextlib import ExitStack, suppress
 from typing import Any
 
 from hdfsd.base.errors import ConfigError, ConnectFailed, OutcomeUnknown
+from hdfsd.base.ports.shell import OUTPUT_BYTES_MAX, ShellResult
+from hdfsd.base.ports.ssh import SshTarget
 from hdfsd.io import resolver
 from hdfsd.io.site import current_user
-from hdfsd.ports.shell import OUTPUT_BYTES_MAX, ShellResult
-from hdfsd.ports.ssh import SshTarget
-from hdfsd.transfer.hosts import family_of, place_of
+from hdfsd.protocol.transfer.hosts import family_of, place_of
 
 log = logging.getLogger(__name__)
 

@@ -12,10 +12,10 @@ from typing import Any
 
 from hdfsd.base.ids import Address
 from hdfsd.io import resolver
-from hdfsd.transfer.hosts import family_of, place_of
-from hdfsd.transfer.link_renewal import LinkWatch, Probe
-from hdfsd.transfer.stuck_links import LinkState
-from hdfsd.transfer.tcp_state import discard_at_close, link_state
+from hdfsd.protocol.transfer.hosts import family_of, place_of
+from hdfsd.protocol.transfer.link_renewal import LinkWatch, Probe
+from hdfsd.protocol.transfer.stuck_links import LinkState
+from hdfsd.protocol.transfer.tcp_state import discard_at_close, link_state
 
 _KEEPALIVES = (
     (socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1),

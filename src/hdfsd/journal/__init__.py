@@ -1,2 +1,2 @@
-"""Core. A JournalNode stores the edit log for the NameNodes, and refuses writers of old epochs.
-Read `acceptor` first, which makes the decisions. `journal` carries them out on `store`."""
+"""Driver. Holds the edit log that the NameNodes share: its format, the JournalNode that stores it,
+and the NameNode's writer and reader. Read `quorum.writer` first, and then `node.acceptor`."""

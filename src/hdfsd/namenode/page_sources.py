@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Protocol
 
+from hdfsd.base.ports.journal import JournalWriter
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.ha.transition import TransitionRecord
-from hdfsd.ports.journal import JournalWriter
-from hdfsd.standby.checkpointer import Checkpointer
+from hdfsd.namenode.standby.checkpointer import Checkpointer
 
 
 class Watched(Protocol):

@@ -5,20 +5,24 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Mapping
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.ids import Address
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.groups import Groups
+from hdfsd.base.ports.process import ProcessPorts
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.calls.principals import Lifetimes, Principals, Rights
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.groups import Groups
-from hdfsd.ports.process import ProcessPorts
-from hdfsd.rpc.direct_calls import DirectCalls
-from hdfsd.rpc.policy import CallPolicy
-from hdfsd.rpc.scheduling.settings import ServerSettings, configured_ports, queue_settings
-from hdfsd.rpc.server import RpcServer, ServerLimits
-from hdfsd.wire.services import CLIENT_PROTOCOL, DATANODE_LIFELINE_PROTOCOL, HA_SERVICE_PROTOCOL
+from hdfsd.protocol.rpc.direct_calls import DirectCalls
+from hdfsd.protocol.rpc.policy import CallPolicy
+from hdfsd.protocol.rpc.scheduling.settings import ServerSettings, configured_ports, queue_settings
+from hdfsd.protocol.rpc.server import RpcServer, ServerLimits
+from hdfsd.protocol.wire.services import (
+    CLIENT_PROTOCOL,
+    DATANODE_LIFELINE_PROTOCOL,
+    HA_SERVICE_PROTOCOL,
+)
 
 log = logging.getLogger(__name__)
 CLIENT_HANDLERS_KEY = "dfs.namenode.handler.count"

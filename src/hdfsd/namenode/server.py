@@ -8,10 +8,18 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import StorageError, one_error
 from hdfsd.base.ids import Address, NamespaceInfo
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.kms.client import key_provider
+from hdfsd.base.ports.audit_output import AuditOutput
+from hdfsd.base.ports.forked_writer import SnapshotWriter
+from hdfsd.base.ports.groups import Groups
+from hdfsd.base.ports.http import Handler, HttpRequest, HttpResponse
+from hdfsd.base.ports.journal import Journal
+from hdfsd.base.ports.network import Listener
+from hdfsd.base.ports.process import ProcessPorts
+from hdfsd.base.storage.name_version import in_current_layout
+from hdfsd.journal.quorum.channels import LAST_RECORDS_MS, KnownMembers
 from hdfsd.namenode.background.file_keys import KeySource, MakeProvider
 from hdfsd.namenode.background.loader import load_in_steps, load_with_settings, replay_local
 from hdfsd.namenode.background.monitors import Monitors
@@ -39,6 +47,13 @@ from hdfsd.namenode.ha.current_reads import CurrentReads
 from hdfsd.namenode.ha.lifecycle import Lifecycle
 from hdfsd.namenode.ha.predecessor import refuse_other_cluster
 from hdfsd.namenode.ha.token_logins import verify_token
+from hdfsd.namenode.history.divergence import Start
+from hdfsd.namenode.history.histories import TOKEN_BYTES
+from hdfsd.namenode.history.mixed_histories import (
+    record_start,
+    require_one_history,
+    require_same_edits,
+)
 from hdfsd.namenode.rpc_servers import find_callers, handler_context, start_servers
 from hdfsd.namenode.services.client import ClientService
 from hdfsd.namenode.services.datanode import DatanodeLifelineService, DatanodeService
@@ -54,14 +69,8 @@ from hdfsd.namenode.services.users import GroupsService, UserMappingsService
 from hdfsd.namenode.state.background_work import repeat
 from hdfsd.namenode.state.startup_progress import StartupProgress
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namenode.storage.divergence import Start
 from hdfsd.namenode.storage.image_check import checker
 from hdfsd.namenode.storage.leftovers import remove_leftovers
-from hdfsd.namenode.storage.mixed_histories import (
-    record_start,
-    require_one_history,
-    require_same_edits,
-)
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.needed_directories import Needs
 from hdfsd.namenode.storage.peer_copies import PeerCopies
@@ -72,21 +81,12 @@ from hdfsd.namenode.upgrade.pending import PendingUpgrade
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
 from hdfsd.namenode.upgrade.rolling import check_rolling_start
 from hdfsd.namenode.upgrade.shared_edits import open_shared_upgrade
-from hdfsd.namespace.histories import TOKEN_BYTES
-from hdfsd.ports.audit_output import AuditOutput
-from hdfsd.ports.forked_writer import SnapshotWriter
-from hdfsd.ports.groups import Groups
-from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
-from hdfsd.ports.journal import Journal
-from hdfsd.ports.network import Listener
-from hdfsd.ports.process import ProcessPorts
-from hdfsd.quorum.channels import LAST_RECORDS_MS, KnownMembers
-from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.policy import CallPolicy, Stages
-from hdfsd.rpc.server import RpcServer
-from hdfsd.rpc.terms import Terms
-from hdfsd.storage.name_version import in_current_layout
-from hdfsd.wire.services import (
+from hdfsd.protocol.kms.client import key_provider
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.rpc.late_calls.terms import Terms
+from hdfsd.protocol.rpc.policy import CallPolicy, Stages
+from hdfsd.protocol.rpc.server import RpcServer
+from hdfsd.protocol.wire.services import (
     CLIENT_PROTOCOL,
     DATANODE_LIFELINE_PROTOCOL,
     DATANODE_PROTOCOL,

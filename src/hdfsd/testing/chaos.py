@@ -13,8 +13,7 @@ from itertools import islice
 from typing import Protocol, Self, cast
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.injection.records import EXCLUSION_MS, Kind
-from hdfsd.minicluster.layout import ROLES
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
 from hdfsd.testing import replicas
 from hdfsd.testing.chaos_plan import ACTIVE, Step, steps, targets_by_kind
 from hdfsd.testing.control import Control
@@ -22,7 +21,8 @@ from hdfsd.testing.daemon import Daemon
 from hdfsd.testing.datanode import DataNode
 from hdfsd.testing.errors import ClusterError, ClusterTimeout
 from hdfsd.testing.fault import Fault
-from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.testing.injection.records import EXCLUSION_MS, Kind
+from hdfsd.testing.minicluster.layout import ROLES
 
 DIRECTORIES_MAX = 100
 """The number of directories that are searched for a file whose replica can be damaged."""

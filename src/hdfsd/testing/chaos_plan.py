@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Protocol, TypeVar
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.injection.records import INJECTED, Kind
+from hdfsd.testing.injection.records import INJECTED, Kind
 
 T = TypeVar("T")
 

@@ -17,12 +17,7 @@ from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Self, cast
 
-from hdfsd.injection.records import CLIENT_SETTINGS, FaultRecord, Kind
 from hdfsd.io.site import current_user
-from hdfsd.minicluster import cluster as local_cluster
-from hdfsd.minicluster.credentials import namenode_login
-from hdfsd.minicluster.layout import NAMESERVICE
-from hdfsd.minicluster.secure_site import CA_FILE, SUPERUSER
 from hdfsd.testing import namespace, replicas
 from hdfsd.testing.chaos import Chaos
 from hdfsd.testing.control import Control
@@ -30,7 +25,12 @@ from hdfsd.testing.daemon import Daemon
 from hdfsd.testing.datanode import DataNode
 from hdfsd.testing.errors import ClusterError, ClusterTimeout
 from hdfsd.testing.fault import Fault, begin, heal_all, in_effect
+from hdfsd.testing.injection.records import CLIENT_SETTINGS, FaultRecord, Kind
 from hdfsd.testing.logs import last_warnings
+from hdfsd.testing.minicluster import cluster as local_cluster
+from hdfsd.testing.minicluster.credentials import namenode_login
+from hdfsd.testing.minicluster.layout import NAMESERVICE
+from hdfsd.testing.minicluster.secure_site import CA_FILE, SUPERUSER
 from hdfsd.testing.running import NAMES, RUNNING
 from hdfsd.testing.user import User, environment_of
 

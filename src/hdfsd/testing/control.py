@@ -11,16 +11,16 @@ from typing import Any, TypeVar
 
 from hdfsd.base.errors import HdfsdError, LinkError, RemoteFault, RetriableError, StandbyError
 from hdfsd.base.ids import Address
-from hdfsd.injection.ledger import Ledger
-from hdfsd.minicluster.credentials import namenode_login, realm_of
-from hdfsd.minicluster.processes import ProcessId
-from hdfsd.minicluster.readiness import client_of, states_of
-from hdfsd.minicluster.realm import Realm
-from hdfsd.minicluster.record import ClusterRecord
+from hdfsd.protocol.wire.messages import Message
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 from hdfsd.testing.errors import ClusterError, ClusterTimeout
+from hdfsd.testing.injection.ledger import Ledger
 from hdfsd.testing.logs import last_warnings
-from hdfsd.wire.messages import Message
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.testing.minicluster.credentials import namenode_login, realm_of
+from hdfsd.testing.minicluster.processes import ProcessId
+from hdfsd.testing.minicluster.readiness import client_of, states_of
+from hdfsd.testing.minicluster.realm import Realm
+from hdfsd.testing.minicluster.record import ClusterRecord
 
 T = TypeVar("T")
 

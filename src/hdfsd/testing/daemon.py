@@ -8,12 +8,12 @@ from difflib import get_close_matches
 from pathlib import Path
 
 from hdfsd.base.errors import RemoteFault
-from hdfsd.injection.records import INJECTED, FaultRecord, Kind
+from hdfsd.protocol.wire import services
 from hdfsd.testing import processes
 from hdfsd.testing.control import Control
 from hdfsd.testing.errors import ClusterError
 from hdfsd.testing.fault import Fault, begin, heal_all, in_effect
-from hdfsd.wire import services
+from hdfsd.testing.injection.records import INJECTED, FaultRecord, Kind
 
 DELAY_MAX_S = 3600
 JAVA_CLASS = re.compile(r"([A-Za-z_$][\w$]*\.)+[A-Za-z_$][\w$]*", re.ASCII)

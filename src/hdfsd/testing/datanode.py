@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import os
 
-from hdfsd.blocks.topology.racks import DEFAULT_RACK
-from hdfsd.injection.records import FaultRecord, Kind
+from hdfsd.namenode.blocks.topology.racks import DEFAULT_RACK
 from hdfsd.testing import replicas
 from hdfsd.testing.daemon import Daemon
 from hdfsd.testing.errors import ClusterError
 from hdfsd.testing.fault import Fault
+from hdfsd.testing.injection.records import FaultRecord, Kind
 
 
 class DataNode(Daemon):

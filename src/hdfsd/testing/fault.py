@@ -5,10 +5,10 @@ from __future__ import annotations
 import signal
 from typing import Self
 
-from hdfsd.injection.records import INJECTED, OF_CALLS, FaultRecord, Kind
 from hdfsd.testing import namespace, processes, replicas
 from hdfsd.testing.control import Control
 from hdfsd.testing.errors import ClusterError
+from hdfsd.testing.injection.records import INJECTED, OF_CALLS, FaultRecord, Kind
 
 
 class Fault:

@@ -14,8 +14,8 @@ from pathlib import Path
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
-from hdfsd.minicluster.processes import ProcessId
-from hdfsd.minicluster.record import ClusterRecord
+from hdfsd.testing.minicluster.processes import ProcessId
+from hdfsd.testing.minicluster.record import ClusterRecord
 
 CHUNK_BYTES = 1 << 16
 NO_LINGER = struct.pack("ii", 1, 0)

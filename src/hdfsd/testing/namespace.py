@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.minicluster.hardware import layout_named
-from hdfsd.minicluster.readiness import set_erasure_coding
+from hdfsd.protocol.wire.messages import client_namenode, ha_service, zkfc
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, HA_SERVICE_PROTOCOL, ZKFC_PROTOCOL
+from hdfsd.protocol.wire.status_texts import BY_COMMAND
 from hdfsd.testing.control import Control, run
 from hdfsd.testing.errors import ClusterError, ClusterTimeout
-from hdfsd.wire.messages import client_namenode, ha_service, zkfc
-from hdfsd.wire.services import CLIENT_PROTOCOL, HA_SERVICE_PROTOCOL, ZKFC_PROTOCOL
-from hdfsd.wire.status_texts import BY_COMMAND
+from hdfsd.testing.minicluster.hardware import layout_named
+from hdfsd.testing.minicluster.readiness import set_erasure_coding
 
 LEASE_HOLDER = "hdfsd-testing"
 

@@ -8,12 +8,12 @@ from contextlib import contextmanager
 
 import psutil
 
-from hdfsd.injection.records import Kind
-from hdfsd.minicluster.processes import is_listening
 from hdfsd.testing.control import Control
 from hdfsd.testing.errors import ClusterError
 from hdfsd.testing.faults import ProcessFaults
+from hdfsd.testing.injection.records import Kind
 from hdfsd.testing.logs import storage_errors
+from hdfsd.testing.minicluster.processes import is_listening
 
 REFUSALS_MAX = 5
 """The number of starts that must end with a StorageError before waiting is given up."""

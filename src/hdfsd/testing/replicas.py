@@ -13,12 +13,12 @@ from typing import Any
 
 from hdfsd.base.ids import BlockId, GenStamp
 from hdfsd.datanode.replicas import layout
-from hdfsd.erasure.layout import Layout, layout_of
-from hdfsd.injection.records import FaultRecord, Kind
+from hdfsd.protocol.erasure.layout import Layout, layout_of
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import client_namenode
 from hdfsd.testing.control import Control
 from hdfsd.testing.errors import ClusterError
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import client_namenode
+from hdfsd.testing.injection.records import FaultRecord, Kind
 
 WHOLE_FILE = (1 << 63) - 1
 

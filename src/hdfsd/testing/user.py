@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hdfsd.io.site_variables import site_variables
-from hdfsd.minicluster.credentials import client_variables
-from hdfsd.minicluster.secure_site import REALM
 from hdfsd.testing.control import Control
+from hdfsd.testing.minicluster.credentials import client_variables
+from hdfsd.testing.minicluster.secure_site import REALM
 
 if TYPE_CHECKING:
     from hdfsd.fsspec import HdfsdFileSystem

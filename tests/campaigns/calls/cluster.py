@@ -8,14 +8,14 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import Any
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
+from hdfsd.base.config.sizes import OFF, ORDINARY, Sizes
 from hdfsd.base.errors import RemoteFault
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.config.sizes import OFF, ORDINARY, Sizes
-from hdfsd.namespace.state.snapshot import CURRENT
-from hdfsd.sim.drawn_sizes import with_drawn_sizes
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.sim.restart_checks import state_differences
-from hdfsd.wire.messages import Message
+from hdfsd.namenode.namespace.state.tables.snapshot import CURRENT
+from hdfsd.protocol.wire.messages import Message
+from simulator.drawn_sizes import with_drawn_sizes
+from simulator.ports.randomness import SimDice
+from simulator.restart_checks import state_differences
 from tests.campaigns.calls import views
 from tests.campaigns.calls.datanodes import DataNodes
 from tests.campaigns.calls.namenode import NameNode, Reply, Site

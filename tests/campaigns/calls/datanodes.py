@@ -7,11 +7,11 @@ from contextlib import suppress
 
 from hdfsd.base.errors import IOFault, RemoteFault
 from hdfsd.base.ids import Block
-from hdfsd.blocks.datanodes import Storage
 from hdfsd.datanode.namenodes.reporter import encode_report
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.wire.integers import uint64
-from hdfsd.wire.messages import datanode, hdfs
+from hdfsd.namenode.blocks.datanodes import Storage
+from hdfsd.protocol.wire.integers import uint64
+from hdfsd.protocol.wire.messages import datanode, hdfs
+from simulator.ports.randomness import SimDice
 from tests.campaigns.calls.namenode import NameNode
 from tests.support.datanodes import registration
 from tests.support.fakes.small_namenode import POOL, RECEIVED, RECEIVING, TERABYTE, call, extended

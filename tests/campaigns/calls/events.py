@@ -7,11 +7,11 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 
 from hdfsd.base.errors import RemoteFault
-from hdfsd.namespace.state.inode import DIRECTORY
-from hdfsd.sim.drawn_sizes import some_kinds
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.wire.messages import hdfs
-from hdfsd.wire.methods import Category
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY
+from hdfsd.protocol.wire.messages import hdfs
+from hdfsd.protocol.wire.methods import Category
+from simulator.drawn_sizes import some_kinds
+from simulator.ports.randomness import SimDice
 from tests.campaigns.calls import features, foreign_edits, writers
 from tests.campaigns.calls.cluster import Cluster
 from tests.campaigns.calls.paths import joined

@@ -7,18 +7,18 @@ from itertools import islice
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
-from hdfsd.editlog import codec
-from hdfsd.fsck.options import options_of
-from hdfsd.fsck.report import Report
-from hdfsd.namespace.mutate.satisfier import take_request
-from hdfsd.namespace.query import status
-from hdfsd.namespace.query.inotify_events import events_of
-from hdfsd.namespace.state.inode import DIRECTORY
-from hdfsd.namespace.state.storage_policy import asks_satisfier
-from hdfsd.rpc.connection import Caller
-from hdfsd.web.namenode import snapshot_lists
-from hdfsd.wire.messages import client_namenode as c
-from hdfsd.wire.messages import encryption
+from hdfsd.daemons.web.namenode.beans import snapshot_lists
+from hdfsd.journal.editlog import codec
+from hdfsd.namenode.fsck.options import options_of
+from hdfsd.namenode.fsck.report import Report
+from hdfsd.namenode.namespace.mutate.satisfier import take_request
+from hdfsd.namenode.namespace.query import status
+from hdfsd.namenode.namespace.query.inotify_events import events_of
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY
+from hdfsd.namenode.namespace.state.tables.storage_policy import asks_satisfier
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.messages import encryption
 from tests.campaigns.calls.cluster import Cluster
 from tests.campaigns.calls.paths import joined
 from tests.campaigns.calls.writers import fill_a_directory, write_file

@@ -9,17 +9,16 @@ from dataclasses import replace
 
 from hdfsd.base.errors import InvariantBroken
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Block, GenStamp, InodeId, TxId
-from hdfsd.editlog import codec, ops
-from hdfsd.editlog.limits import BLOCK_BYTES_MAX
-from hdfsd.editlog.ops import EditOp
-from hdfsd.image.load import load
-from hdfsd.namenode.state import discarded_history
-from hdfsd.namespace import ways_back
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.histories import history_of
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, NO_ROW, Permission
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.journal.editlog import codec, ops
+from hdfsd.journal.editlog.limits import BLOCK_BYTES_MAX
+from hdfsd.journal.editlog.ops import EditOp
+from hdfsd.namenode.history import discarded_history, ways_back
+from hdfsd.namenode.history.histories import history_of
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.namespace.apply import apply
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, FILE, NO_ROW, Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
+from simulator.ports.randomness import SimDice
 from tests.campaigns.calls.cluster import Cluster
 from tests.campaigns.calls.paths import ANY_KIND, Paths
 

@@ -67,7 +67,7 @@ def guarding(is_wanted: bool) -> Iterator[None]:
     """Gives guarded columns to a namespace that the enclosed code creates."""
     with ExitStack() as stack:
         for module in ("tree", "file_blocks") if is_wanted else ():
-            stack.enter_context(patch(f"hdfsd.namespace.state.{module}.array", _Column))
+            stack.enter_context(patch(f"hdfsd.namenode.namespace.state.{module}.array", _Column))
         yield
 
 

@@ -15,31 +15,31 @@ from unittest.mock import patch
 import pytest
 
 from hdfsd.base import native
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import InvariantBroken, RemoteFault, StandbyError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.editlog import codec, ops
-from hdfsd.image.load import load
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
+from hdfsd.journal.editlog import codec, ops
 from hdfsd.namenode.background.monitors import Monitors
+from hdfsd.namenode.blocks.manager import BlockManager
 from hdfsd.namenode.calls.native_calls import run_handlers, run_key
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
 from hdfsd.namenode.services.client import ClientService
 from hdfsd.namenode.services.datanode import DatanodeService
+from hdfsd.namenode.standby.replay import replay
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.background_work import repeat, run_in_steps
 from hdfsd.namenode.state.native_replay import replay_run
 from hdfsd.namenode.state.startup_progress import Phase, Step
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
-from hdfsd.rpc.client_connection import ClientConnection
-from hdfsd.rpc.policy import Stages
-from hdfsd.rpc.server import RpcServer
-from hdfsd.sim.ports.key_provider import SimKeyProvider
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.standby.replay import replay
-from hdfsd.wire.messages import Message
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.rpc.calling.client_connection import ClientConnection
+from hdfsd.protocol.rpc.policy import Stages
+from hdfsd.protocol.rpc.server import RpcServer
+from hdfsd.protocol.wire.messages import Message
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
+from simulator.ports.key_provider import SimKeyProvider
+from simulator.ports.randomness import SimDice
 from tests.campaigns.calls.guarded_columns import guarding
 from tests.support.fakes.clocks import ManualClock
 from tests.support.fakes.recording_transport import OneAddress, RecordingTransport

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, ROOT, SYMLINK
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, FILE, ROOT, SYMLINK
+from hdfsd.namenode.namespace.state.tree import Namespace
+from simulator.ports.randomness import SimDice
 
 ANY_KIND = (FILE, DIRECTORY, SYMLINK)
 _NAMES = ("a", "b", "c", "d", "é", "part-of-a-long-name")

@@ -7,7 +7,7 @@ import asyncio
 from collections.abc import Iterator
 
 from hdfsd.base.errors import RemoteFault
-from hdfsd.wire.messages import Message, hdfs
+from hdfsd.protocol.wire.messages import Message, hdfs
 from tests.campaigns.calls.namenode import NameNode, Reply
 
 _NOT_COMPARED = {

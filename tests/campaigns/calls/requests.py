@@ -10,16 +10,22 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from hdfsd.base.paths import ZONE_XATTR
-from hdfsd.erasure.layout import Layout
-from hdfsd.erasure.policies import described
-from hdfsd.namespace.state import usage
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, KEY_XATTR, QUOTA_DONT_SET, SYMLINK
-from hdfsd.namespace.state.storage_policy import SATISFY_XATTR
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.wire.integers import UINT64_MAX
-from hdfsd.wire.messages import Message, acl, hdfs, xattr
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.namenode.namespace.state import usage
+from hdfsd.namenode.namespace.state.tables.inode import (
+    DIRECTORY,
+    FILE,
+    KEY_XATTR,
+    QUOTA_DONT_SET,
+    SYMLINK,
+)
+from hdfsd.namenode.namespace.state.tables.storage_policy import SATISFY_XATTR
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.erasure.policies import described
+from hdfsd.protocol.wire.integers import UINT64_MAX
+from hdfsd.protocol.wire.messages import Message, acl, hdfs, xattr
+from hdfsd.protocol.wire.messages import client_namenode as c
+from simulator.ports.randomness import SimDice
 from tests.campaigns.calls.paths import Paths
 from tests.support.fakes.served_namenode import METHODS
 from tests.support.random_calls import XOR

@@ -12,19 +12,19 @@ import inspect
 from pathlib import Path
 from unittest.mock import patch
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.ids import TxId
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.erasure.policies import described
-from hdfsd.image.load import load
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.state import stored_names
 from hdfsd.namenode.state.state import new_namespace
-from hdfsd.namespace.state import stored_names
-from hdfsd.rpc import call
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.sim.ports.world import SimWorld
-from hdfsd.wire.messages import acl
+from hdfsd.protocol.erasure.policies import described
+from hdfsd.protocol.rpc import call
+from hdfsd.protocol.wire.messages import acl
+from simulator.ports.randomness import SimDice
+from simulator.ports.world import SimWorld
 from tests.campaigns.calls.cluster import Cluster
 from tests.campaigns.calls.events import delete_counted_trees, draw_events
 from tests.campaigns.calls.foreign_edits import begin_a_history

@@ -5,11 +5,11 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from hdfsd.editlog.ops import XAttr
-from hdfsd.namespace.state.growing_copies import visible_xattrs
-from hdfsd.namespace.state.inode import FILE, ROOT, FileLayout
-from hdfsd.namespace.state.snapshot import CURRENT
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.journal.editlog.ops import XAttr
+from hdfsd.namenode.namespace.state.growing_copies import visible_xattrs
+from hdfsd.namenode.namespace.state.tables.inode import FILE, ROOT, FileLayout
+from hdfsd.namenode.namespace.state.tables.snapshot import CURRENT
+from hdfsd.namenode.namespace.state.tree import Namespace
 from tests.campaigns.calls.namenode import NameNode
 
 

@@ -6,9 +6,9 @@ from dataclasses import replace
 from typing import Any
 
 from hdfsd.base.ids import Block
-from hdfsd.namespace.state import attributes
-from hdfsd.namespace.state.inode import DIRECTORY
-from hdfsd.wire.messages import hdfs
+from hdfsd.namenode.namespace.state import attributes
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY
+from hdfsd.protocol.wire.messages import hdfs
 from tests.campaigns.calls.cluster import Cluster
 from tests.campaigns.calls.paths import joined
 from tests.campaigns.calls.requests import BLOCK_BYTES

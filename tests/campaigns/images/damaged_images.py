@@ -7,13 +7,13 @@ from collections.abc import Callable, Iterator
 from random import Random
 from typing import TypeVar
 
+from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.errors import CorruptData, InvariantBroken, NotBuilt
-from hdfsd.config.sizes import ORDINARY, Sizes
-from hdfsd.image import repairs, sections
-from hdfsd.image.sections import ImageReader
-from hdfsd.namespace.state import usage
-from hdfsd.sim.drawn_sizes import some_kinds
-from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.namenode.image import repairs, sections
+from hdfsd.namenode.image.sections import ImageReader
+from hdfsd.namenode.namespace.state import usage
+from simulator.drawn_sizes import some_kinds
+from simulator.ports.randomness import SimDice
 from tests.campaigns.images import damages, usage_reports, viewers, xml_documents
 from tests.campaigns.images.loads import SINGLE_RECORDS, batch_sizes, loaded, saved, started
 from tests.campaigns.images.namespaces import Sample, weighted

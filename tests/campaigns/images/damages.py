@@ -7,12 +7,12 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from hdfsd.base.ids import ROOT_INODE_ID
-from hdfsd.image import sections
-from hdfsd.image.inodes import DELETED_BLOCK_BYTES
-from hdfsd.image.load import REQUIRED_SECTIONS
-from hdfsd.image.sections import ImageReader
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.wire.messages import fsimage as pb
+from hdfsd.namenode.image import sections
+from hdfsd.namenode.image.inodes import DELETED_BLOCK_BYTES
+from hdfsd.namenode.image.load import REQUIRED_SECTIONS
+from hdfsd.namenode.image.sections import ImageReader
+from hdfsd.protocol.wire.messages import fsimage as pb
+from simulator.ports.randomness import SimDice
 from tests.campaigns.images.namespaces import weighted
 
 SECTIONS = dict.fromkeys(sections.WRITTEN_ORDER, 1) | {

@@ -5,23 +5,23 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.ids import TxId
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.sizes import ORDINARY, Sizes
-from hdfsd.image import sections
-from hdfsd.image.load import load
-from hdfsd.image.repairs import Repaired
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader, ImageReader
-from hdfsd.image.viewer.decompression import plain
+from hdfsd.namenode.blocks.manager import BlockManager
+from hdfsd.namenode.image import sections
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.repairs import Repaired
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader, ImageReader
+from hdfsd.namenode.image.viewer.decompression import plain
+from hdfsd.namenode.namespace.apply import free_next
+from hdfsd.namenode.namespace.state import removal
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namespace.apply import free_next
-from hdfsd.namespace.state import removal
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.sim.drawn_sizes import draw_sizes
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.sim.restart_checks import state_differences
+from simulator.drawn_sizes import draw_sizes
+from simulator.ports.randomness import SimDice
+from simulator.restart_checks import state_differences
 from tests.campaigns.images.namespaces import Sample
 from tests.support.fakes.small_namenode import INFO, settings
 from tests.support.usage_from_scratch import check_usage

@@ -6,11 +6,11 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TypeVar
 
-from hdfsd.namespace.apply import free_next
-from hdfsd.namespace.state import removal
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.sim.drawn_sizes import some_kinds
-from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.namenode.namespace.apply import free_next
+from hdfsd.namenode.namespace.state import removal
+from hdfsd.namenode.namespace.state.tree import Namespace
+from simulator.drawn_sizes import some_kinds
+from simulator.ports.randomness import SimDice
 from tests.campaigns.images.unusual_edits import KINDS, UnusualEdits
 from tests.support.contradictions import loaded, saved
 from tests.support.random_features import FeatureWalk

@@ -13,8 +13,8 @@ from __future__ import annotations
 from unittest.mock import patch
 
 from hdfsd.base import native
-from hdfsd.sim.drawn_sizes import some_kinds
-from hdfsd.sim.ports.randomness import SimDice
+from simulator.drawn_sizes import some_kinds
+from simulator.ports.randomness import SimDice
 from tests.campaigns.images import (
     damaged_images,
     loads,

@@ -10,16 +10,16 @@ from typing import Any
 
 from hdfsd.base.errors import ConnectFailed, CorruptData, NotBuilt, StandbyError
 from hdfsd.base.ids import TxId
-from hdfsd.editlog import codec, segment
-from hdfsd.editlog.ops import EditOp
+from hdfsd.journal.editlog import codec, segment
+from hdfsd.journal.editlog.ops import EditOp
+from hdfsd.namenode.standby.replay import replay
+from hdfsd.namenode.standby.roller import Roller
+from hdfsd.namenode.standby.tailer import Tailer
 from hdfsd.namenode.state.native_replay import replay_run
-from hdfsd.sim.drawn_sizes import draw_sizes, with_drawn_sizes
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.sim.ports.world import SimWorld
-from hdfsd.sim.restart_checks import state_differences
-from hdfsd.standby.replay import replay
-from hdfsd.standby.roller import Roller
-from hdfsd.standby.tailer import Tailer
+from simulator.drawn_sizes import draw_sizes, with_drawn_sizes
+from simulator.ports.randomness import SimDice
+from simulator.ports.world import SimWorld
+from simulator.restart_checks import state_differences
 from tests.campaigns.images.namespaces import GOLDEN, Sample
 from tests.support.fakes.memory_journal import JournalContent
 from tests.support.fakes.small_namenode import Ports, new_state

@@ -6,12 +6,12 @@ from itertools import count
 from random import Random
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
-from hdfsd.editlog import ops
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state import usage
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, KEY_XATTR, ROOT
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.namespace.apply import apply
+from hdfsd.namenode.namespace.state import usage
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, FILE, KEY_XATTR, ROOT
+from hdfsd.namenode.namespace.state.tree import Namespace
+from simulator.ports.randomness import SimDice
 from tests.support.contradictions import random_change
 from tests.support.usage_images import DAY_MS, NOW_MS
 from tests.support.varied_files import ACL

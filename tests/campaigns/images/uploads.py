@@ -11,12 +11,12 @@ from urllib.parse import parse_qs, urlsplit
 
 from hdfsd.base.errors import ConnectFailed, OutcomeUnknown, StorageError
 from hdfsd.base.ids import Address, TxId
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.sim.ports.world import SimWorld
-from hdfsd.standby import image_upload as http
-from hdfsd.standby.checkpointer import Checkpointer
-from hdfsd.standby.checkpoints import SETTLED
-from hdfsd.standby.image_upload import SavedImage
+from hdfsd.namenode.standby import image_upload as http
+from hdfsd.namenode.standby.checkpointer import Checkpointer
+from hdfsd.namenode.standby.checkpoints import SETTLED
+from hdfsd.namenode.standby.image_upload import SavedImage
+from simulator.ports.randomness import SimDice
+from simulator.ports.world import SimWorld
 from tests.campaigns.images.namespaces import Sample
 from tests.support.fakes.small_namenode import INFO, Ports, settings
 

@@ -6,19 +6,19 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.errors import FileNotFound, PathIsNotDirectory
-from hdfsd.config.sizes import ORDINARY, Sizes
-from hdfsd.image.sections import ImageReader
-from hdfsd.image.usage.growth import EarlierUsage
-from hdfsd.image.usage.report import Row, report, tree_of
-from hdfsd.image.usage.totals import Usage
-from hdfsd.namespace.query import status
-from hdfsd.namespace.state import attributes
-from hdfsd.namespace.state import usage as quota_usage
-from hdfsd.namespace.state.inode import DIRECTORY, ROOT
-from hdfsd.namespace.state.storage_policy import STORAGE_TYPE_NAMES
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.namenode.image.sections import ImageReader
+from hdfsd.namenode.image.usage.growth import EarlierUsage
+from hdfsd.namenode.image.usage.report import Row, report, tree_of
+from hdfsd.namenode.image.usage.totals import Usage
+from hdfsd.namenode.namespace.query import status
+from hdfsd.namenode.namespace.state import attributes
+from hdfsd.namenode.namespace.state import usage as quota_usage
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, ROOT
+from hdfsd.namenode.namespace.state.tables.storage_policy import STORAGE_TYPE_NAMES
+from hdfsd.namenode.namespace.state.tree import Namespace
+from simulator.ports.randomness import SimDice
 from tests.campaigns.images.loads import SINGLE_RECORDS, batch_sizes, loaded
 from tests.campaigns.images.namespaces import Sample
 from tests.support.steps import finished

@@ -11,22 +11,22 @@ from typing import Any
 import pyarrow.parquet as pq
 
 from hdfsd.base.errors import FileNotFound
-from hdfsd.image import saved_snapshots
-from hdfsd.image.columns.inode_batches import InodeBatches
-from hdfsd.image.sections import ImageReader
-from hdfsd.image.viewer import corruption, parquet
-from hdfsd.image.viewer.browser import ImageBrowser
-from hdfsd.image.viewer.decompression import plain
-from hdfsd.image.viewer.delimited import MINUTE_MS, Columns, DelimitedText, csv
-from hdfsd.image.viewer.distribution import Distribution
-from hdfsd.image.viewer.inode_paths import InodePaths
-from hdfsd.namespace.checks.permission import mode_text
-from hdfsd.namespace.state import attributes, usage
-from hdfsd.namespace.state.acl import entry_text
-from hdfsd.namespace.state.inode import DIRECTORY, FILE, ROOT, SYMLINK
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.wire.integers import saturated
+from hdfsd.namenode.image import saved_snapshots
+from hdfsd.namenode.image.columns.inode_batches import InodeBatches
+from hdfsd.namenode.image.sections import ImageReader
+from hdfsd.namenode.image.viewer import corruption, parquet
+from hdfsd.namenode.image.viewer.browser import ImageBrowser
+from hdfsd.namenode.image.viewer.decompression import plain
+from hdfsd.namenode.image.viewer.delimited import MINUTE_MS, Columns, DelimitedText, csv
+from hdfsd.namenode.image.viewer.distribution import Distribution
+from hdfsd.namenode.image.viewer.inode_paths import InodePaths
+from hdfsd.namenode.namespace.checks.permission import mode_text
+from hdfsd.namenode.namespace.state import attributes, usage
+from hdfsd.namenode.namespace.state.acl import entry_text
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, FILE, ROOT, SYMLINK
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.wire.integers import saturated
+from simulator.ports.randomness import SimDice
 from tests.campaigns.images.loads import batch_sizes
 from tests.campaigns.images.namespaces import Sample
 

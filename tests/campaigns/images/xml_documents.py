@@ -6,9 +6,9 @@ import re
 from contextlib import suppress
 
 from hdfsd.base.errors import ConfigError, CorruptData, NotBuilt
-from hdfsd.image.sections import ImageReader
-from hdfsd.image.viewer import from_xml, to_xml
-from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.namenode.image.sections import ImageReader
+from hdfsd.namenode.image.viewer import from_xml, to_xml
+from simulator.ports.randomness import SimDice
 from tests.campaigns.images.loads import SINGLE_RECORDS, loaded
 from tests.campaigns.images.namespaces import Sample
 from tests.support.contradictions import view_of

@@ -7,14 +7,14 @@ from contextlib import suppress
 
 from hdfsd.base.errors import HadoopIllegalArgument, IllegalArgument, RemoteFault
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.blocks.located import node_info
-from hdfsd.blocks.placement.verdict import Place, may_move, place_of, violation
-from hdfsd.blocks.rack_copies import copy_to_another_rack
-from hdfsd.namespace.state.inode import DIRECTORY, FILE
-from hdfsd.wire.integers import int64, uint64
-from hdfsd.wire.messages import client_namenode as pb
-from hdfsd.wire.messages import hdfs, hdfs_server
-from hdfsd.wire.messages import namenode as namenode_pb
+from hdfsd.namenode.blocks.located import node_info
+from hdfsd.namenode.blocks.placement.verdict import Place, may_move, place_of, violation
+from hdfsd.namenode.blocks.rack_copies import copy_to_another_rack
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, FILE
+from hdfsd.protocol.wire.integers import int64, uint64
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.messages import hdfs, hdfs_server
+from hdfsd.protocol.wire.messages import namenode as namenode_pb
 from tests.campaigns.replicas.cluster import Cluster
 from tests.campaigns.replicas.commands import BANDWIDTH, copy
 from tests.campaigns.replicas.datanode import DataNode

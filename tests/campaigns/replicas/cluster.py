@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterable
 from itertools import count
 
 from hdfsd.base.ids import BlockId
-from hdfsd.blocks.datanodes import Storage
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.wire.messages import client_namenode as pb
-from hdfsd.wire.messages import hdfs
+from hdfsd.namenode.blocks.datanodes import Storage
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.messages import hdfs
+from simulator.ports.randomness import SimDice
 from tests.campaigns.replicas.datanode import DataNode
 from tests.campaigns.replicas.history import first_image
 from tests.campaigns.replicas.link import Link

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.datanode.replicas import recovery
-from hdfsd.erasure.layout import layout_of
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import datanode, erasure_coding, hdfs, hdfs_server
+from hdfsd.protocol.erasure.layout import layout_of
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import datanode, erasure_coding, hdfs, hdfs_server
 from tests.campaigns.replicas.datanode import DataNode, Replica
 from tests.campaigns.replicas.safety import check_deletion
 from tests.campaigns.replicas.works import NEXT_TICK, Steps

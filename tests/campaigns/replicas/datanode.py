@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.wire.messages import hdfs
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.messages import hdfs
+from hdfsd.protocol.wire.replica_state import ReplicaState
+from simulator.ports.randomness import SimDice
 from tests.support.datanodes import registration
 
 if TYPE_CHECKING:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from hdfsd.blocks.host_lists import FOR_EVER_MS
-from hdfsd.namespace.state.inode import NO_ROW
-from hdfsd.wire.messages import client_namenode as pb
-from hdfsd.wire.messages import datanode
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.namenode.blocks.host_lists import FOR_EVER_MS
+from hdfsd.namenode.namespace.state.tables.inode import NO_ROW
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.messages import datanode
+from hdfsd.protocol.wire.replica_state import ReplicaState
 from tests.campaigns.replicas.cluster import Cluster
 from tests.campaigns.replicas.datanode import DataNode
 from tests.campaigns.replicas.link import Link

@@ -8,9 +8,9 @@ from contextlib import contextmanager
 from typing import Any
 from unittest.mock import patch
 
-from hdfsd.blocks import blockmap, group_layouts
-from hdfsd.blocks.block_values import BlockValues
-from hdfsd.blocks.columns import table
+from hdfsd.namenode.blocks import blockmap, group_layouts
+from hdfsd.namenode.blocks.block_values import BlockValues
+from hdfsd.namenode.blocks.columns import table
 
 
 def _guarded(kind: Any) -> Any:

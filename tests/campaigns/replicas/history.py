@@ -6,12 +6,12 @@ from collections.abc import Callable, Sequence
 from dataclasses import astuple, replace
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
-from hdfsd.editlog import ops
-from hdfsd.erasure.layout import UNITS_MAX, Layout
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.history.ways_back import WayBack
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namespace.ways_back import WayBack
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.wire.messages import hdfs
+from hdfsd.protocol.erasure.layout import UNITS_MAX, Layout
+from hdfsd.protocol.wire.messages import hdfs
+from simulator.ports.randomness import SimDice
 from tests.campaigns.replicas.datanode import DataNode, Replica
 from tests.campaigns.replicas.namenode import image_of
 from tests.campaigns.replicas.site import BLOCK_BYTES, Site

@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING
 
 from hdfsd.base.errors import DisallowedDatanode, IOFault, RemoteFault, UnregisteredNode
 from hdfsd.base.ids import BlockId
-from hdfsd.blocks.leases import NO_LEASE
 from hdfsd.datanode.namenodes.reporter import PendingChanges
-from hdfsd.wire.integers import uint64
-from hdfsd.wire.messages import datanode
+from hdfsd.namenode.blocks.leases import NO_LEASE
+from hdfsd.protocol.wire.integers import uint64
+from hdfsd.protocol.wire.messages import datanode
 from tests.campaigns.replicas import messages
 from tests.campaigns.replicas.commands import obey
 from tests.campaigns.replicas.datanode import DataNode

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from hdfsd.base.ids import Block
-from hdfsd.blocks.located import block_proto, extended_block
 from hdfsd.datanode.namenodes.reporter import encode_report
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.wire.integers import uint64
-from hdfsd.wire.messages import datanode, hdfs
-from hdfsd.wire.repair_room import RepairRoom, offer_room
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.namenode.blocks.located import block_proto, extended_block
+from hdfsd.protocol.wire.integers import uint64
+from hdfsd.protocol.wire.messages import datanode, hdfs
+from hdfsd.protocol.wire.repair_room import RepairRoom, offer_room
+from hdfsd.protocol.wire.replica_state import ReplicaState
+from simulator.ports.randomness import SimDice
 from tests.campaigns.replicas.datanode import CAPACITY, DataNode, Disk, Replica
 from tests.campaigns.replicas.site import BLOCK_BYTES
 from tests.support.fakes.small_namenode import POOL

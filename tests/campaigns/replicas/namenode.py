@@ -6,28 +6,28 @@ from collections.abc import Coroutine
 from itertools import count
 from typing import Any
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import RetriableError
 from hdfsd.base.ids import TxId
 from hdfsd.base.priorities import Job, Priority, steps_while
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.image.load import load
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.background.monitors import Monitors
+from hdfsd.namenode.blocks.manager import BlockManager
+from hdfsd.namenode.history import ways_back
+from hdfsd.namenode.history.discarded_history import skip_ids
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
 from hdfsd.namenode.services.client import ClientService
 from hdfsd.namenode.services.client_reads import ClientReads
 from hdfsd.namenode.services.datanode import DatanodeService
+from hdfsd.namenode.standby.replay import replay
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.namenode.state.discarded_history import skip_ids
 from hdfsd.namenode.state.native_replay import replay_run
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
-from hdfsd.namespace import ways_back
-from hdfsd.sim.drawn_sizes import with_drawn_sizes
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.standby.replay import replay
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from simulator.drawn_sizes import with_drawn_sizes
+from simulator.ports.randomness import SimDice
 from tests.campaigns.replicas.works import Steps, Works
 from tests.support.fakes.clocks import ManualClock
 from tests.support.fakes.small_namenode import INFO, FrameLog, RecordedImages, call, new_context

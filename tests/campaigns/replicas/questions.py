@@ -12,12 +12,12 @@ from collections.abc import Callable
 from typing import TypeAlias
 
 from hdfsd.base.ids import BlockId
-from hdfsd.blocks.datanode_totals import totals_of
-from hdfsd.blocks.metasave import MetaSave
-from hdfsd.blocks.stop_impact import stop_impact
-from hdfsd.namespace.state.inode import DIRECTORY
-from hdfsd.wire.messages import client_namenode as pb
-from hdfsd.wire.messages import hdfs
+from hdfsd.namenode.blocks.summaries.datanode_totals import totals_of
+from hdfsd.namenode.blocks.summaries.metasave import MetaSave
+from hdfsd.namenode.blocks.summaries.stop_impact import stop_impact
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.messages import hdfs
 from tests.campaigns.replicas.client_events import paths
 from tests.campaigns.replicas.cluster import Cluster
 from tests.campaigns.replicas.namenode import NameNode

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from hdfsd.base.config.sizes import OFF
 from hdfsd.base.ids import BlockId
-from hdfsd.config.sizes import OFF
-from hdfsd.erasure.layout import UNITS_MAX, group_id
-from hdfsd.namespace.state import removal
-from hdfsd.namespace.ways_back import can_restamp
-from hdfsd.wire.messages import client_namenode as pb
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.namenode.history.ways_back import can_restamp
+from hdfsd.namenode.namespace.state import removal
+from hdfsd.protocol.erasure.layout import UNITS_MAX, group_id
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.replica_state import ReplicaState
 from tests.campaigns.replicas.cluster import Cluster
 from tests.campaigns.replicas.namenode import NameNode
 from tests.campaigns.replicas.site import HEARTBEAT_MS

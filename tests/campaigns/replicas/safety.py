@@ -6,9 +6,9 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from hdfsd.base.ids import Block
-from hdfsd.blocks.datanodes import Storage
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.wire.messages import hdfs
+from hdfsd.namenode.blocks.datanodes import Storage
+from hdfsd.namenode.blocks.manager import BlockManager
+from hdfsd.protocol.wire.messages import hdfs
 from tests.campaigns.replicas.datanode import DataNode, Replica
 from tests.campaigns.replicas.namenode import NameNode
 

@@ -13,10 +13,10 @@ from unittest.mock import patch
 
 from hdfsd.base import native
 from hdfsd.base.errors import RemoteFault
-from hdfsd.blocks.columns import table
-from hdfsd.blocks.repair import removals
-from hdfsd.sim.drawn_sizes import some_kinds
-from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.namenode.blocks.columns import table
+from hdfsd.namenode.blocks.repair import removals
+from simulator.drawn_sizes import some_kinds
+from simulator.ports.randomness import SimDice
 from tests.campaigns.replicas import client_events, fault_events, questions
 from tests.campaigns.replicas.cluster import Cluster
 from tests.campaigns.replicas.guards import guarded_rows

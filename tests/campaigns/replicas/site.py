@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from functools import cache
 
-from hdfsd.config.replicas.blocks import REPAIR_LIMITS, BlockSettings, SafemodeSettings
-from hdfsd.config.replicas.outliers import OutlierSettings
-from hdfsd.config.replicas.placement import PlacementPolicy, SpacePreference
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.erasure.layout import Layout
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.wire.messages import hdfs
+from hdfsd.base.config.replicas.blocks import REPAIR_LIMITS, BlockSettings, SafemodeSettings
+from hdfsd.base.config.replicas.outliers import OutlierSettings
+from hdfsd.base.config.replicas.placement import PlacementPolicy, SpacePreference
+from hdfsd.base.config.settings.namenode import NameNodeSettings
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.wire.messages import hdfs
+from simulator.ports.randomness import SimDice
 from tests.support.fakes.small_namenode import settings
 
 HEARTBEAT_MS = 3000

@@ -8,10 +8,10 @@ from collections.abc import Sequence
 import pytest
 
 from hdfsd.base.errors import InvalidTopology
-from hdfsd.blocks import host_lists
-from hdfsd.blocks.host_lists import HostEntry, HostLists
-from hdfsd.blocks.topology.sources import ScriptFailed, parse_output, parse_table
-from hdfsd.sim.ports.randomness import SimDice
+from hdfsd.namenode.blocks import host_lists
+from hdfsd.namenode.blocks.host_lists import HostEntry, HostLists
+from hdfsd.namenode.blocks.topology.sources import ScriptFailed, parse_output, parse_table
+from simulator.ports.randomness import SimDice
 from tests.campaigns.replicas.datanode import DataNode
 from tests.campaigns.replicas.namenode import NameNode
 from tests.campaigns.replicas.site import Site

@@ -10,11 +10,11 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from hdfsd.base.ids import Block, BlockId
-from hdfsd.erasure.layout import Layout
-from hdfsd.namespace.state import attributes
-from hdfsd.namespace.state import snapshot_history as history
-from hdfsd.namespace.state.inode import FILE
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.namenode.namespace.state import attributes
+from hdfsd.namenode.namespace.state import snapshot_history as history
+from hdfsd.namenode.namespace.state.tables.inode import FILE
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.erasure.layout import Layout
 
 
 class Wanted(NamedTuple):

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Generator
 from typing import Any, NamedTuple
 
-from hdfsd.sim.ports.randomness import SimDice
+from simulator.ports.randomness import SimDice
 
 Steps = Generator[None, None, Any]
 NEXT_TICK: Any = object()

@@ -9,10 +9,10 @@ from typing import Any
 
 from hdfsd.base.errors import NotReplicatedYet, RemoteFault, RetriableError
 from hdfsd.base.ids import Block, GenStamp
-from hdfsd.erasure.layout import Layout
-from hdfsd.wire.messages import client_namenode as pb
-from hdfsd.wire.messages import hdfs
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.messages import hdfs
+from hdfsd.protocol.wire.replica_state import ReplicaState
 from tests.campaigns.replicas.cluster import Cluster
 from tests.campaigns.replicas.datanode import DataNode, Replica
 from tests.campaigns.replicas.site import BLOCK_BYTES

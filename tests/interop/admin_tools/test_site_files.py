@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.keys import DEPRECATED
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.keys import DEPRECATED
 from hdfsd.io.site import configuration_of
 from tests.interop.hadoop import Hadoop
 from tests.support.site_files import ADDRESSES, LISTS, SITE_FILES, row, site, write_site

@@ -7,10 +7,10 @@ import json
 import pytest
 
 from hdfsd.base.snapshot_policy import HOUR_MS, Policy, scheduled_among
-from hdfsd.copying.places import snapshots_of
-from hdfsd.mirror.target import now_ms
-from hdfsd.snapshots import schedule
-from hdfsd.snapshots.capacity import DIRECTORY_KEY, FILE_SYSTEM_KEY, ORDERED_KEY
+from hdfsd.tools.copying.places import snapshots_of
+from hdfsd.tools.mirror.target import now_ms
+from hdfsd.tools.snapshots import schedule
+from hdfsd.tools.snapshots.capacity import DIRECTORY_KEY, FILE_SYSTEM_KEY, ORDERED_KEY
 from tests.interop.clusters import SingleCluster
 from tests.interop.hadoop import HADOOP, Hadoop
 from tests.support.real.commands import output_of, run_hdfsd

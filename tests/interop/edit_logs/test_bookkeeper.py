@@ -12,9 +12,9 @@ from typing import Any
 
 import pytest
 
-from hdfsd.cli.inspect.journal_sources import read_directory
-from hdfsd.minicluster.layout import NAMESERVICE
-from hdfsd.quorum.inspect import verify
+from hdfsd.testing.minicluster.layout import NAMESERVICE
+from hdfsd.tools.journals.inspect import verify
+from hdfsd.tools.journals.journal_sources import read_directory
 from tests.conftest import missing
 from tests.interop.bookkeeper import BookKeeper, bookkeeper, jars
 from tests.interop.hadoop import HOST, without_jars

@@ -14,10 +14,10 @@ from typing import Any
 
 import pytest
 
-from hdfsd.editlog.files import finalized_name, inprogress_name
-from hdfsd.editlog.segment import header
-from hdfsd.journal.layout import INVENTORY
-from hdfsd.wire.messages import qjournal
+from hdfsd.journal.editlog.files import finalized_name, inprogress_name
+from hdfsd.journal.editlog.segment import header
+from hdfsd.journal.node.layout import INVENTORY
+from hdfsd.protocol.wire.messages import qjournal
 from tests.interop.journals import (
     HADOOP,
     HDFSD,

@@ -18,8 +18,8 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import QuorumLost
-from hdfsd.editlog.files import finalized_name, inprogress_name
-from hdfsd.editlog.segment import header
+from hdfsd.journal.editlog.files import finalized_name, inprogress_name
+from hdfsd.journal.editlog.segment import header
 from tests.interop.hadoop import Hadoop
 from tests.interop.journals import (
     ANSWER_SECONDS,

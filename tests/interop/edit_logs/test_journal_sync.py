@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import IllegalState, IOFault, OtherCluster
-from hdfsd.quorum.listing import Reply, Request, list_segments
-from hdfsd.quorum.strangers import StrangerCheck
-from hdfsd.wire.messages import Message, qjournal
+from hdfsd.journal.contact.listing import Reply, Request, list_segments
+from hdfsd.journal.contact.strangers import StrangerCheck
+from hdfsd.protocol.wire.messages import Message, qjournal
 from tests.interop.journals import HADOOP, HDFSD, NAMESPACE, JournalNodes, RawWriter, segment_url
 from tests.support.waiting import wait_for
 

@@ -12,7 +12,7 @@ import pytest
 
 from hdfsd.base.ids import TxId
 from hdfsd.io.http.server_and_client import RealHttpClient
-from hdfsd.quorum.journal import QuorumJournal
+from hdfsd.journal.quorum.journal import QuorumJournal
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, HDFSD, NAMESERVICE, Hadoop
 from tests.interop.journals import NAMESPACE, JournalNodes, journal_nodes, new_journal

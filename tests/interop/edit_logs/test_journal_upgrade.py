@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import JournalNotFormatted, RemoteFault
-from hdfsd.journal.layout import INVENTORY
-from hdfsd.wire.messages import Message, hdfs_server, qjournal
+from hdfsd.journal.node.layout import INVENTORY
+from hdfsd.protocol.wire.messages import Message, hdfs_server, qjournal
 from tests.interop.journals import HADOOP, HDFSD, JournalNodes, RawWriter, journal_nodes
 
 pytestmark = [pytest.mark.interop, pytest.mark.timeout(300)]

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.editlog import ops
-from hdfsd.wire.messages import hdfs
+from hdfsd.journal.editlog import ops
+from hdfsd.protocol.wire.messages import hdfs
 from tests.interop.clusters import Cluster, MixedCluster, SingleCluster
 from tests.interop.hadoop import HADOOP, HDFSD, UNATTENDED, Hadoop, all_of
 from tests.interop.image_trees import loaded, made_name_dir, shown, shown_by

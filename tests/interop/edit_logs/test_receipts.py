@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.editlog.codec import iter_ops
-from hdfsd.editlog.receipts import Outcome, receipt_in
-from hdfsd.editlog.segment import HEADER_BYTES
+from hdfsd.journal.editlog.codec import iter_ops
+from hdfsd.journal.editlog.receipts import Outcome, receipt_in
+from hdfsd.journal.editlog.segment import HEADER_BYTES
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
 from tests.interop.hdfs_clients.test_lost_answers import JavaClient

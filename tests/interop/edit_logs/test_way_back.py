@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from hdfsd.editlog import ops
+from hdfsd.journal.editlog import ops
 from tests.interop.clusters import COMMON, Cluster, MixedCluster, SingleCluster
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop, all_of, controllers_of
 from tests.interop.printed_steps import DaemonExited, Json, Operator

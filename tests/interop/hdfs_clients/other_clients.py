@@ -13,7 +13,7 @@ import sys
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from hdfsd.config.settings.client import ClientSettings
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.io.site import read_configuration
 from tests.interop.hadoop import ROOT, Hadoop, with_output_in
 

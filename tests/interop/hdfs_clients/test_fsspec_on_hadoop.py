@@ -9,7 +9,7 @@ from unittest.mock import patch
 import pytest
 
 from hdfsd.fsspec import HdfsdFileSystem
-from hdfsd.transfer.stream import Stream
+from hdfsd.protocol.transfer.stream import Stream
 from tests.interop.clusters import running_server
 from tests.interop.hadoop import HADOOP, Hadoop
 from tests.support.real.replacing import TEAM, Site, through_fsspec, through_shell

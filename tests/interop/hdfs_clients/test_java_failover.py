@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.minicluster.layout import NAMESERVICE
+from hdfsd.testing.minicluster.layout import NAMESERVICE
 from tests.interop.hadoop import Hadoop
 from tests.interop.java_shell import JavaShell
 from tests.interop.java_writer import JavaWriter

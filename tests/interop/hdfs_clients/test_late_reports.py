@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.config.client_timeouts import RECOMMENDED
+from hdfsd.base.config.client_timeouts import RECOMMENDED
 from hdfsd.testing import Cluster
 from tests.interop.hadoop import Hadoop
 from tests.support.real.mini_cluster import PATIENT

@@ -16,7 +16,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.conftest import missing
 from tests.interop.hadoop import Hadoop
 from tests.interop.hdfs_clients.other_clients import (

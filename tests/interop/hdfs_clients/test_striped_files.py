@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from hdfs_native import Client, WriteOptions
 
-from hdfsd.erasure.layout import BUILT_IN, Layout
+from hdfsd.protocol.erasure.layout import BUILT_IN, Layout
 from hdfsd.testing import Cluster
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, HDFSD, NAMESERVICE, Hadoop

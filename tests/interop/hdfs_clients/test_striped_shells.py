@@ -15,12 +15,12 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.client.new_file import FLAGS, NewFile
-from hdfsd.erasure.layout import BUILT_IN, Layout
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.io.site import configuration_of
-from hdfsd.wire.checksum import META_HEADER_BYTES, ChunkChecksum
-from hdfsd.wire.messages import hdfs
+from hdfsd.protocol.erasure.layout import BUILT_IN, Layout
+from hdfsd.protocol.wire.checksum import META_HEADER_BYTES, ChunkChecksum
+from hdfsd.protocol.wire.messages import hdfs
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop, NewHadoop
 from tests.support.real.units import check_stored_units, stored_units

@@ -6,10 +6,10 @@ import base64
 from collections.abc import Container
 from typing import Any
 
-from hdfsd.namespace.checks.permission import Principal
-from hdfsd.namespace.query import status as query
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.wire.messages import hdfs
+from hdfsd.namenode.namespace.checks.permission import Principal
+from hdfsd.namenode.namespace.query import status as query
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.wire.messages import hdfs
 
 Entry = dict[str, Any]
 Dump = dict[str, Entry]

@@ -7,19 +7,19 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
-from hdfsd.blocks.blockmap import NO_ROW
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.editlog import segment
-from hdfsd.image.load import load
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
+from hdfsd.journal.editlog import segment
+from hdfsd.namenode.blocks.blockmap import NO_ROW
+from hdfsd.namenode.blocks.manager import BlockManager
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.mutate import snapshots
+from hdfsd.namenode.namespace.mutate.requests import RequestInfo
+from hdfsd.namenode.namespace.query.status import located_status
+from hdfsd.namenode.standby.replay import replay
 from hdfsd.namenode.state.native_replay import replay_run
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
-from hdfsd.namespace.mutate import snapshots
-from hdfsd.namespace.mutate.requests import RequestInfo
-from hdfsd.namespace.query.status import located_status
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.standby.replay import replay
+from simulator.ports.randomness import SimDice
 from tests.interop.histories.dumps import SUPERUSER, Dump, dump_of
 from tests.support.fakes.small_namenode import INFO, FrameLog, settings
 

@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from hdfsd.editlog.ops import EditOp
+from hdfsd.journal.editlog.ops import EditOp
 from tests.interop.hadoop import Hadoop, compiled_programs, jars, write_conf
 from tests.interop.histories.dumps import Dump, is_within
 from tests.interop.histories.steps import Chooser, plain

@@ -9,8 +9,8 @@ from itertools import chain, zip_longest
 
 import pytest
 
+from hdfsd.namenode.namespace.state.effects import BlocksRemoved, Effect
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namespace.state.effects import BlocksRemoved, Effect
 from tests.interop.clusters import SingleCluster
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
 from tests.interop.histories.checks import check, snapshots_in, started

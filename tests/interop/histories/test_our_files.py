@@ -11,9 +11,9 @@ from xml.etree import ElementTree
 import pytest
 
 from hdfsd.base.ids import TxId
-from hdfsd.editlog.ops import DeleteSnapshotOp
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
+from hdfsd.journal.editlog.ops import DeleteSnapshotOp
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
 from tests.interop.histories.checks import check, snapshots_in, started
 from tests.interop.histories.dumps import Dump, is_in_snapshot
 from tests.interop.histories.our_side import OurNameNode

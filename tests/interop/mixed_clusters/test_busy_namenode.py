@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Address
-from hdfsd.rpc.scheduling.settings import FAIR_QUEUE
+from hdfsd.protocol.rpc.scheduling.settings import FAIR_QUEUE
 from hdfsd.testing.faults import LinkProxy
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, HDFSD, HOST, NAMESERVICE, Hadoop

@@ -14,13 +14,13 @@ from contextlib import contextmanager
 
 import pytest
 
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.image.load import load
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop, NewHadoop, all_of
 from tests.interop.mixed_clusters.image_uploads import Answer, Upload, put

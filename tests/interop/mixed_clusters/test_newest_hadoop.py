@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.protection.token_signing import ALGORITHM_KEY, LENGTH_KEY
-from hdfsd.image.sections import INODE, ImageReader
-from hdfsd.minicluster.realm import Realm
+from hdfsd.base.config.protection.token_signing import ALGORITHM_KEY, LENGTH_KEY
+from hdfsd.namenode.image.sections import INODE, ImageReader
+from hdfsd.testing.minicluster.realm import Realm
 from tests.conftest import missing
 from tests.interop.admin_tools.bean_comparison import beans_at
 from tests.interop.clusters import BOTH_KINDS, MixedCluster, other_than

@@ -11,10 +11,10 @@ import pytest
 from hdfs_native import Client
 
 from hdfsd.base.ids import NamespaceInfo, TxId
-from hdfsd.editlog import files
 from hdfsd.io.files.disk import RealDisk
+from hdfsd.journal.editlog import files
+from hdfsd.namenode.secondary.merge import SegmentToMerge, merged
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.secondary.merge import SegmentToMerge, merged
 from tests.interop.clusters import SingleCluster
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
 

@@ -19,9 +19,9 @@ from typing import Any
 import pytest
 from hdfs_native import Client
 
-from hdfsd.fs.filesystems import FileSystems
+from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.io.site import configuration_of
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.messages import client_namenode as c
 from tests.interop.clusters import MixedCluster, other_than
 from tests.interop.hadoop import HADOOP, HDFSD, NewHadoop
 from tests.interop.storage.test_viewers import records

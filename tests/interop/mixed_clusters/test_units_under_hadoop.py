@@ -13,7 +13,7 @@ from pathlib import Path
 import google_crc32c
 import pytest
 
-from hdfsd.erasure.layout import Layout
+from hdfsd.protocol.erasure.layout import Layout
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, HDFSD, NewHadoop
 from tests.interop.security.secure_cluster import SecureCluster, superuser_variables

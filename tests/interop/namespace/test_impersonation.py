@@ -16,10 +16,10 @@ from typing import Any
 
 import pytest
 
-from hdfsd.rpc.client_connection import ClientConnection
-from hdfsd.wire.framing import read_delimited
-from hdfsd.wire.messages import client_namenode, rpc_header
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.rpc.calling.client_connection import ClientConnection
+from hdfsd.protocol.wire.framing import read_delimited
+from hdfsd.protocol.wire.messages import client_namenode, rpc_header
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 from tests.interop.clusters import SingleCluster
 from tests.interop.hadoop import FS_SHELL, HADOOP, Hadoop, NewHadoop
 from tests.interop.java_shell import JavaShell

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.wire.messages import acl
+from hdfsd.protocol.wire.messages import acl
 from tests.interop.clusters import running_server
 from tests.interop.hadoop import HADOOP, HDFSD, NewHadoop
 from tests.interop.snapshot_side import QUOTA_DONT_SET, UNSIGNED, Marks, Side

@@ -13,16 +13,16 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import Address
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.config.settings.client import ClientSettings
+from hdfsd.client.namenodes.proxy import NameNodeProxy
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.site import read_configuration
-from hdfsd.rpc.retry import Backoff
-from hdfsd.wire.messages import acl, client_namenode, xattr
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.rpc.calling.retry import Backoff
+from hdfsd.protocol.wire.messages import acl, client_namenode, xattr
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 from tests.interop.clusters import running_server
 from tests.interop.hadoop import HADOOP, HDFSD, NewHadoop
 

@@ -9,9 +9,9 @@ from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
-from hdfsd.copying.handles import plain_file
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.io.site import read_configuration
+from hdfsd.tools.copying.handles import plain_file
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.deployments import SingleSite
 

@@ -12,12 +12,12 @@ from typing import Any
 import pytest
 
 from hdfsd.base.java.versions import is_older
-from hdfsd.copying.handles import HdfsHandle, plain_file
-from hdfsd.copying.places import Clients, Place
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.fsspec.filesystem import HdfsdFileSystem
 from hdfsd.io.site import read_configuration
-from hdfsd.mirror.open_files import open_files_in, take_snapshot
+from hdfsd.tools.copying.handles import HdfsHandle, plain_file
+from hdfsd.tools.copying.places import Clients, Place
+from hdfsd.tools.mirror.open_files import open_files_in, take_snapshot
 from tests.interop.clusters import Cluster
 from tests.interop.hadoop import HADOOP
 from tests.interop.old_versions.copies import copy_and_mirror_twice

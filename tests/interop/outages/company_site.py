@@ -11,8 +11,8 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
-from hdfsd.config.protection.security import Role
-from hdfsd.minicluster.realm import NAME, Realm
+from hdfsd.base.config.protection.security import Role
+from hdfsd.testing.minicluster.realm import NAME, Realm
 from tests.interop.outages.init_site import CLIENT, SERVERS, InitSite
 from tests.support.real.name_server import NameServer
 from tests.support.real.processes import Process

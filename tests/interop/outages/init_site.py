@@ -23,10 +23,10 @@ from typing import Any, Self
 
 from kazoo.client import KazooClient
 
-from hdfsd.deploy.site_plan import ZOOKEEPER_UNIT
 from hdfsd.io.site import SITE_FILES, generic_options, read_configuration
-from hdfsd.minicluster.site_files import site_xml
-from hdfsd.sim.site_seeds import without_tuning
+from hdfsd.testing.minicluster.site_files import site_xml
+from hdfsd.tools.deploy.site_plan import ZOOKEEPER_UNIT
+from simulator.worlds.site_seeds import without_tuning
 from tests.interop import hadoop
 from tests.support.real.c_libraries import compiled
 from tests.support.real.commands import HDFSD, output_of, run_hdfsd

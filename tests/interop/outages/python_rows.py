@@ -16,10 +16,10 @@ from collections.abc import Callable
 from contextlib import ExitStack, closing
 from functools import partial
 
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.client.file_writer import FileWriter
+from hdfsd.client.fs.filesystems import HdfsFileSystem
 from hdfsd.client.new_file import FLAGS, NewFile
-from hdfsd.config.settings.client import ClientSettings
-from hdfsd.fs.filesystems import HdfsFileSystem
 from hdfsd.io.site import read_configuration
 
 FILE_BYTES, RECORD_BYTES, READ_FILES = 16384, 700, 4

@@ -14,15 +14,15 @@ from typing import Any
 
 from hdfsd.base.errors import StorageError
 from hdfsd.cli.main import main
-from hdfsd.injection.wrapping import around
 from hdfsd.namenode.background.image_saver import Images
+from hdfsd.namenode.namespace.query import status
 from hdfsd.namenode.server import NameNodeServer
 from hdfsd.namenode.services.client_names import ClientNames
 from hdfsd.namenode.services.client_reads import ClientReads
 from hdfsd.namenode.services.datanode import DatanodeService
-from hdfsd.namespace.query import status
-from hdfsd.rpc.call import Call
-from hdfsd.rpc.intake import Intake
+from hdfsd.protocol.rpc.call import Call
+from hdfsd.protocol.rpc.intake import Intake
+from hdfsd.testing.injection.wrapping import around
 
 LONG_S = 3.0
 """More than the time-out that `hdfsd init` gives clients."""

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.deploy import keepalived
 from hdfsd.failover.address import tickles
-from hdfsd.minicluster.site_files import site_xml
+from hdfsd.testing.minicluster.site_files import site_xml
+from hdfsd.tools.deploy import keepalived
 from tests.interop.outages.causes import lose_power
 from tests.interop.outages.init_site import (
     CLIENT,

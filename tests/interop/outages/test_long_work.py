@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.client_timeouts import RECOMMENDED
-from hdfsd.minicluster.realm import Realm
+from hdfsd.base.config.client_timeouts import RECOMMENDED
+from hdfsd.testing.minicluster.realm import Realm
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, HDFSD, NewHadoop
 from tests.interop.outages import slow_namenode

@@ -14,7 +14,11 @@ from time import monotonic
 
 import pytest
 
-from hdfsd.config.second_replica import BEST_EFFORT_KEY, MIN_REPLICATION_KEY, SECOND_REPLICA_KEY
+from hdfsd.base.config.second_replica import (
+    BEST_EFFORT_KEY,
+    MIN_REPLICATION_KEY,
+    SECOND_REPLICA_KEY,
+)
 from tests.chaos.java_clients import ACKNOWLEDGEMENTS, WRITERS, JavaClients
 from tests.interop.outages.init_site import CLIENT, PATIENCE_S, SERVERS, InitSite
 

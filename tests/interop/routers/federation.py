@@ -14,8 +14,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from hdfsd.minicluster import secure_site
-from hdfsd.minicluster.realm import NAME, Realm
+from hdfsd.testing.minicluster import secure_site
+from hdfsd.testing.minicluster.realm import NAME, Realm
 from tests.conftest import missing
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HDFSD, NAMESERVICE, UNATTENDED, Hadoop, write_conf

@@ -10,9 +10,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from unittest.mock import patch
 
-from hdfsd.minicluster import certificates, secure_site
-from hdfsd.minicluster.realm import NAME, Realm
-from hdfsd.security.zookeeper_login import JAAS_PROPERTY
+from hdfsd.protocol.security.zookeeper_login import JAAS_PROPERTY
+from hdfsd.testing.minicluster import certificates, secure_site
+from hdfsd.testing.minicluster.realm import NAME, Realm
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, Hadoop, site_xml
 from tests.interop.java_shell import SUPERUSER, TYPED, Shell

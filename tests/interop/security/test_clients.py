@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.protection.security import UNWRAPPED_KEY
+from hdfsd.base.config.protection.security import UNWRAPPED_KEY
 from hdfsd.testing import Cluster
 from tests.conftest import missing
 from tests.interop.hadoop import Hadoop

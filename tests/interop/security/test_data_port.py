@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.replicas.data_port import (
+from hdfsd.base.config.replicas.data_port import (
     AES_SUITE,
     ENCRYPT_KEY,
     PROTECTION_KEY,

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from hdfsd.io.security.held_tokens import read_token_file
-from hdfsd.security.tokens.token_files import PROTOBUF, token_file
+from hdfsd.protocol.security.tokens.token_files import PROTOBUF, token_file
 from hdfsd.testing import Cluster
 from tests.interop.hadoop import Hadoop
 from tests.interop.hdfs_clients.other_clients import OtherClient, ask_all, directory_of

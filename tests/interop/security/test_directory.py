@@ -13,16 +13,16 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.http.http_authentication import HttpAuthentication
+from hdfsd.base.config.web_addresses import WebServer
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.http.http_authentication import HttpAuthentication
-from hdfsd.config.web_addresses import WebServer
+from hdfsd.base.ports.http import HttpRequest, HttpResponse
 from hdfsd.daemons.http_guard import login_guard
+from hdfsd.daemons.web.server.access_rules import RULES
 from hdfsd.io.security.group_mapping import uncached_groups
-from hdfsd.minicluster.realm import NAME, Realm
-from hdfsd.minicluster.site_files import site_xml
-from hdfsd.ports.http import HttpRequest, HttpResponse
-from hdfsd.web.server.access_rules import RULES
+from hdfsd.testing.minicluster.realm import NAME, Realm
+from hdfsd.testing.minicluster.site_files import site_xml
 from tests.interop.hadoop import Hadoop, write_conf
 from tests.interop.security.ldap_forms import ONLY_HERE, REFUSED, working_forms
 from tests.support.real.commands import output_of, run_hdfsd

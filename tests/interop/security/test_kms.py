@@ -11,18 +11,18 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection.key_provider import KeyProviderSettings
 from hdfsd.base.errors import AuthorizationFailed, IllegalArgument, IOFault, RemoteFault
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection.key_provider import KeyProviderSettings
+from hdfsd.base.ports.key_provider import KeyOptions, KeyProvider, KeyVersion
 from hdfsd.io.http.server_and_client import RealHttpClient
 from hdfsd.io.security.held_tokens import read_token_file
-from hdfsd.kms.client import key_provider
-from hdfsd.kms.keyring import Keyring
-from hdfsd.minicluster.layout import NAMESERVICE
-from hdfsd.minicluster.realm import Realm
-from hdfsd.ports.key_provider import KeyOptions, KeyProvider, KeyVersion
-from hdfsd.security.encryption import crypt_key
+from hdfsd.protocol.kms.client import key_provider
+from hdfsd.protocol.kms.keyring import Keyring
+from hdfsd.protocol.security.encryption import crypt_key
 from hdfsd.testing import Cluster
+from hdfsd.testing.minicluster.layout import NAMESERVICE
+from hdfsd.testing.minicluster.realm import Realm
 from tests.interop.hadoop import FS_SHELL, HADOOP, HDFSD, Hadoop
 from tests.interop.hadoop_kms import HadoopKms
 from tests.interop.java_shell import JavaShell

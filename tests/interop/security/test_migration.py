@@ -11,7 +11,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from hdfsd.minicluster.realm import NAME, Realm
+from hdfsd.testing.minicluster.realm import NAME, Realm
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop, all_of, compiled_programs
 from tests.interop.java_writer import JavaWriter
 from tests.interop.printed_steps import PATIENCE_S, Operator

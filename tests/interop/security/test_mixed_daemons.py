@@ -17,7 +17,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.minicluster.realm import Realm
+from hdfsd.testing.minicluster.realm import Realm
 from tests.interop.clusters import other_than
 from tests.interop.hadoop import HADOOP, HDFSD, NAMESERVICE, NewHadoop
 from tests.interop.security.secure_cluster import SecureCluster, superuser_variables

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.minicluster.realm import Realm
+from hdfsd.testing.minicluster.realm import Realm
 from tests.interop.clusters import BOTH_KINDS
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
 from tests.interop.security.secure_cluster import SecureCluster, superuser_variables

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.security.zookeeper_login import JAAS_PROPERTY
+from hdfsd.protocol.security.zookeeper_login import JAAS_PROPERTY
 from tests.interop.hadoop import Hadoop
 from tests.interop.hadoop_kms import HadoopKms
 from tests.support.real.commands import run_hdfsd

@@ -8,8 +8,8 @@ import pytest
 from kazoo.client import KazooClient
 
 from hdfsd.io.zookeeper.closing import acl_at
-from hdfsd.minicluster.realm import Realm
-from hdfsd.security.znode_access import OPEN
+from hdfsd.protocol.security.znode_access import OPEN
+from hdfsd.testing.minicluster.realm import Realm
 from tests.interop.clusters import MixedCluster, other_than
 from tests.interop.hadoop import HADOOP, HDFSD, NAMESERVICE, NewHadoop
 from tests.interop.security.secure_cluster import SecureCluster, java_options, superuser_variables

@@ -6,7 +6,7 @@ import random
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from hdfsd.fs.filesystems import FileSystems
+from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.io.site import read_configuration
 from tests.interop.java_shell import Answer, Shell
 from tests.interop.shells.shell_model import LOCAL, LOCAL_TREE, ROOT, Tree, random_command

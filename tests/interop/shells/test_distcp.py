@@ -13,12 +13,12 @@ import pytest
 from hdfsd.base.snapshot_policy import Policy
 from hdfsd.client.acl_texts import parse_acl_spec
 from hdfsd.client.new_file import NewFile
-from hdfsd.copying.places import Place
-from hdfsd.mirror.state import DAY_MS
-from hdfsd.mirror.target import now_ms
-from hdfsd.snapshots import schedule
-from hdfsd.snapshots.policy import stored_policy
-from hdfsd.wire.messages import xattr
+from hdfsd.protocol.wire.messages import xattr
+from hdfsd.tools.copying.places import Place
+from hdfsd.tools.mirror.state import DAY_MS
+from hdfsd.tools.mirror.target import now_ms
+from hdfsd.tools.snapshots import schedule
+from hdfsd.tools.snapshots.policy import stored_policy
 from tests.interop.clusters import MixedCluster
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
 from tests.support.distcp_runs import take_snapshot

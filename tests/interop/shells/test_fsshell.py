@@ -16,9 +16,9 @@ from typing import Any
 
 import pytest
 
-from hdfsd.cli.common.paths_and_commands import status_or_none
-from hdfsd.fs.filesystems import FileSystems
+from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.io.site import read_configuration
+from hdfsd.tools.console.paths_and_commands import status_or_none
 from tests.interop.clusters import BOTH_KINDS, MixedCluster
 from tests.interop.format_samples import LINES
 from tests.interop.hadoop import DATA, HDFSD, NAMESERVICE, Hadoop, NewHadoop

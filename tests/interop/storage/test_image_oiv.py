@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog import codec, segment
-from hdfsd.image.load import load
-from hdfsd.image.save import save
-from hdfsd.image.sections import DEFAULT_CODEC, NO_CODEC
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.base.config.settings.namespace import Limits
+from hdfsd.journal.editlog import codec, segment
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import DEFAULT_CODEC, NO_CODEC
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
 from tests.interop.hadoop import GOLDEN
 from tests.interop.java_shell import JavaShell
 

@@ -8,8 +8,8 @@ import os
 import pytest
 
 from hdfsd.base import native
-from hdfsd.editlog.ops import TimesOp
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.journal.editlog.ops import TimesOp
+from hdfsd.namenode.namespace.state.tree import Namespace
 from tests.interop.clusters import running_server
 from tests.interop.hadoop import HDFSD, Hadoop
 from tests.interop.image_trees import hadoop_on, loaded, made_name_dir, newest_image

@@ -14,8 +14,8 @@ import pytest
 
 from hdfsd.cli.inspect.oiv import main
 from hdfsd.cli.inspect.oiv_files import opened_image
-from hdfsd.image.viewer.browser import ImageBrowser
-from hdfsd.web.webhdfs.image import ImagePages
+from hdfsd.daemons.web.webhdfs.image import ImagePages
+from hdfsd.namenode.image.viewer.browser import ImageBrowser
 from tests.interop.hadoop import GOLDEN, OIV, Hadoop
 from tests.interop.java_shell import JavaShell
 from tests.support.real.ports import free_ports

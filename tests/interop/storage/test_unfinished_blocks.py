@@ -8,7 +8,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from hdfsd.namespace.unfinished_blocks import XATTR_NAME
+from hdfsd.namenode.namespace.unfinished_blocks import XATTR_NAME
 from tests.interop.clusters import SingleCluster, running_server
 from tests.interop.hadoop import HADOOP, HDFSD, Hadoop
 from tests.interop.image_trees import HadoopNameNode

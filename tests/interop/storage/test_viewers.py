@@ -14,7 +14,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from hdfsd.editlog import codec, ops, segment
+from hdfsd.journal.editlog import codec, ops, segment
 from tests.interop.clusters import ONE_OF_OURS, MixedCluster, SingleCluster
 from tests.interop.hadoop import HADOOP, Hadoop, NewHadoop
 from tests.interop.namespace_work import prepare_local, work

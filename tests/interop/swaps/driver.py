@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import Any
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 from tests.interop.clusters import COMMON, MixedCluster
 from tests.interop.hadoop import HDFSD, NAMESERVICE, UNATTENDED, Hadoop
 from tests.interop.swaps.checks import Fault, Ledger, alarm_in, excuse_for

@@ -13,7 +13,7 @@ from unittest.mock import patch
 
 import pytest
 
-from hdfsd.fs.webhdfs.filesystem import WebHdfsFileSystem
+from hdfsd.client.fs.webhdfs.filesystem import WebHdfsFileSystem
 from tests.interop.hadoop import DATA, HOST, LOG4J, Hadoop, site_xml
 from tests.interop.java_shell import JavaShell
 from tests.interop.our_shell import OurShell

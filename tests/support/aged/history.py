@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.ids import FIRST_BLOCK_ID, ROOT_INODE_ID, Block, BlockId, GenStamp, TxId
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog import codec, ops
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.snapshot import SNAPSHOT_ID_MAX
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.journal.editlog import codec, ops
+from hdfsd.namenode.namespace.apply import apply
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tables.snapshot import SNAPSHOT_ID_MAX
+from hdfsd.namenode.namespace.state.tree import Namespace
 
 CONTENT = b"ten years\n"
 """The content of every file."""

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.config.settings.namenode import NameNodeSettings
+from hdfsd.base.storage.name_version import read_version
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.io.site import configuration_of, is_local_host
 from hdfsd.namenode.edits.shared_journal import open_journal
-from hdfsd.storage.name_version import read_version
 from tests.support.aged.history import History
 
 

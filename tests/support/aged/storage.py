@@ -13,17 +13,17 @@ from pathlib import Path
 from unittest.mock import patch
 
 from hdfsd.base.ids import Block, TxId
+from hdfsd.base.ports.key_provider import KeyOptions
 from hdfsd.datanode.replicas import layout
-from hdfsd.editlog import files, segment
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
 from hdfsd.io.security.credentials import NO_PASSWORD
-from hdfsd.kms.keyring import Keyring
-from hdfsd.minicluster import cluster as local_cluster
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.ports.key_provider import KeyOptions
-from hdfsd.security.keystores import jceks
-from hdfsd.wire.checksum import ChunkChecksum
+from hdfsd.journal.editlog import files, segment
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.kms.keyring import Keyring
+from hdfsd.protocol.security.keystores import jceks
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.testing.minicluster import cluster as local_cluster
 from tests.support.aged.history import CHANGED_MS, CONTENT, History
 
 KEY = "sales"

@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import Any
 
 from hdfsd.base.ids import Block
-from hdfsd.erasure.layout import Layout
-from hdfsd.fsck.options import FsckOptions
-from hdfsd.fsck.report import Report
-from hdfsd.namespace.checks.permission import Principal
-from hdfsd.wire.messages import acl, client_namenode, hdfs
+from hdfsd.namenode.fsck.options import FsckOptions
+from hdfsd.namenode.fsck.report import Report
+from hdfsd.namenode.namespace.checks.permission import Principal
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.wire.messages import acl, client_namenode, hdfs
 from tests.support.fakes.small_namenode import INFO, HandlerRig, block_of, extended
 
 c = client_namenode

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.messages import Message
+from hdfsd.client.fs.filesystems import HdfsFileSystem
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.messages import Message
 
 HA = {
     "fs.defaultFS": "hdfs://ns",

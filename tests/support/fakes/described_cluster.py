@@ -7,10 +7,12 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.ids import Address
-from hdfsd.config.configuration import Configuration
-from hdfsd.doctor.collector import members, zookeeper_servers
-from hdfsd.doctor.description import (
+from hdfsd.failover.calls import ServiceStatus
+from hdfsd.failover.policy import ServiceState
+from hdfsd.tools.doctor.collector import members, zookeeper_servers
+from hdfsd.tools.doctor.description import (
     Cluster,
     Contact,
     DataNode,
@@ -23,9 +25,7 @@ from hdfsd.doctor.description import (
     Reply,
     answered,
 )
-from hdfsd.doctor.diagnosis import diagnose
-from hdfsd.failover.calls import ServiceStatus
-from hdfsd.failover.policy import ServiceState
+from hdfsd.tools.doctor.diagnosis import diagnose
 
 NOW = 1_700_000_000_000
 PROVIDER = "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider"

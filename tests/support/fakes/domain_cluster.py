@@ -8,8 +8,8 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
-from hdfsd.config.protection.security import Protection
-from hdfsd.config.replicas.data_port import DataPortSecurity, DomainSocketSettings
+from hdfsd.base.config.protection.security import Protection
+from hdfsd.base.config.replicas.data_port import DataPortSecurity, DomainSocketSettings
 from hdfsd.datanode.short_circuit.domain_server import start_domain_server
 from tests.support.fakes.token_cluster import TokenCluster
 from tests.support.real.socket_directory import socket_directory

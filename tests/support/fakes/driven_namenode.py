@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.editlog import ops
+from hdfsd.daemons.web.namenode.routes import NameNodePages
+from hdfsd.journal.editlog import ops
 from hdfsd.namenode.background.monitors import Monitors
-from hdfsd.web.namenode.routes import NameNodePages
 from tests.support.fakes.small_namenode import HandlerRig, LivingNameNode, on_virtual_time
 from tests.support.snapshot_tree import OWNER
 

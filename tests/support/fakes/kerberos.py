@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass, field
 
+from hdfsd.base.config.protection.security import SecuritySettings
 from hdfsd.base.errors import KerberosFailed
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
-from hdfsd.config.protection.security import SecuritySettings
-from hdfsd.rpc.frames import SASL_OPENING
-from hdfsd.rpc.sasl_frames import SaslFrames
-from hdfsd.security.kerberos.names import NameRules
-from hdfsd.security.sasl import SaslMessage
-from hdfsd.wire.framing import FRAME_BYTES_MAX
+from hdfsd.protocol.rpc.frames import SASL_OPENING
+from hdfsd.protocol.rpc.sasl_frames import SaslFrames
+from hdfsd.protocol.security.kerberos.names import NameRules
+from hdfsd.protocol.security.sasl import SaslMessage
+from hdfsd.protocol.wire.framing import FRAME_BYTES_MAX
 
 REALM = "TEST"
 TICKET, REPLY = b"ticket of ", b"reply"

@@ -8,20 +8,20 @@ from dataclasses import dataclass
 from typing import TypeVar
 from urllib.parse import parse_qsl, unquote, urlsplit
 
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection.key_provider import KeyProviderSettings
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection.key_provider import KeyProviderSettings
+from hdfsd.base.ports.http import HttpRequest, HttpResponse, first_values
+from hdfsd.daemons.web.kms.acls import Acls
+from hdfsd.daemons.web.kms.api import KmsApi
+from hdfsd.daemons.web.server.token_operations import TokenOperations
 from hdfsd.io.clock import RealClock
 from hdfsd.io.site import impersonation_rules
-from hdfsd.kms.client import KmsClient, key_provider
-from hdfsd.kms.keyring import Keyring
-from hdfsd.kms.settings import KmsSettings
-from hdfsd.ports.http import HttpRequest, HttpResponse, first_values
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.security.tokens.delegation import MemoryIssuer, TokenLifetimes
-from hdfsd.security.tokens.encoding import KMS_KIND
-from hdfsd.web.kms.acls import Acls
-from hdfsd.web.kms.api import KmsApi
-from hdfsd.web.server.token_operations import TokenOperations
+from hdfsd.protocol.kms.client import KmsClient, key_provider
+from hdfsd.protocol.kms.keyring import Keyring
+from hdfsd.protocol.kms.settings import KmsSettings
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.security.tokens.delegation import MemoryIssuer, TokenLifetimes
+from hdfsd.protocol.security.tokens.encoding import KMS_KIND
 from tests.support.http_requests import nothing
 from tests.support.real.kms import OPEN_KEYS
 

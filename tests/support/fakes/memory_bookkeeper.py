@@ -12,15 +12,15 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import Any
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.bookkeeper import BookKeeperSettings
 from hdfsd.base.errors import OutcomeUnknown
 from hdfsd.base.ids import NamespaceInfo, StorageInfo
-from hdfsd.bookkeeper.bookies import BookieError, LedgerFenced
-from hdfsd.bookkeeper.entries import NO_ENTRY, Seal
-from hdfsd.bookkeeper.journal import BookKeeperJournal
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.bookkeeper import BookKeeperSettings
-from hdfsd.ports.randomness import Dice
-from hdfsd.ports.znodes import Create, Delete, Replace, Step, Znode
+from hdfsd.base.ports.randomness import Dice
+from hdfsd.base.ports.znodes import Create, Delete, Replace, Step, Znode
+from hdfsd.journal.bookkeeper.bookies import BookieError, LedgerFenced
+from hdfsd.journal.bookkeeper.entries import NO_ENTRY, Seal
+from hdfsd.journal.bookkeeper.journal import BookKeeperJournal
 
 INFO = NamespaceInfo(StorageInfo(-67, 77, 1234, "CID-x"), "BP-1-127.0.0.1-1234")
 ROOT, PATH = "/ledgers", "/edits"

@@ -17,14 +17,14 @@ from typing import Any, Self
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import HdfsdError, IOFault, LinkError
 from hdfsd.base.ids import Block
 from hdfsd.client.file_reader import WHOLE, Span
+from hdfsd.client.fs.filesystems import APPEND, NEW_BLOCK, HdfsFileSystem
 from hdfsd.client.new_file import NewFile
-from hdfsd.config.configuration import Configuration
-from hdfsd.copying.places import Clients, Place
-from hdfsd.fs.filesystems import APPEND, NEW_BLOCK, HdfsFileSystem
-from hdfsd.wire.messages import Message, client_namenode
+from hdfsd.protocol.wire.messages import Message, client_namenode
+from hdfsd.tools.copying.places import Clients, Place
 from tests.support.fakes.small_namenode import HandlerRig, block_of, call, extended
 
 SUPERUSER = "hdfs"

@@ -12,9 +12,9 @@ from dataclasses import dataclass, field
 
 from hdfsd.base.errors import CorruptData, QuorumLost
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Epoch, NamespaceInfo, NodeId, TxId
-from hdfsd.editlog import codec
-from hdfsd.editlog.ops import EditOp
-from hdfsd.ports.journal import EditsChunk, JournalHealth, SegmentInfo
+from hdfsd.base.ports.journal import EditsChunk, JournalHealth, SegmentInfo
+from hdfsd.journal.editlog import codec
+from hdfsd.journal.editlog.ops import EditOp
 
 
 @dataclass(slots=True)

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
-from hdfsd.backupnode.checkpoint_node import CheckpointNode
-from hdfsd.backupnode.missing_edits import ImageNeeded
-from hdfsd.backupnode.server import BackupNode
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.backup import BackupSettings
-from hdfsd.ports.http import HttpRequest, HttpResponse
-from hdfsd.rpc.policy import CallPolicy
-from hdfsd.sim.cluster import InlineSnapshots, NoGroups
-from hdfsd.sim.ports.world import Process
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.backup import BackupSettings
+from hdfsd.base.ports.http import HttpRequest, HttpResponse
+from hdfsd.namenode.backupnode.checkpoint_node import CheckpointNode
+from hdfsd.namenode.backupnode.missing_edits import ImageNeeded
+from hdfsd.namenode.backupnode.server import BackupNode
+from hdfsd.protocol.rpc.policy import CallPolicy
+from simulator.cluster import InlineSnapshots, NoGroups
+from simulator.ports.world import Process
 from tests.support.fakes.single_namenode import KEYS, SingleNameNode
 
 OWN = {

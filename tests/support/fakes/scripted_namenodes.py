@@ -8,15 +8,15 @@ import asyncio
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any
 
+from hdfsd.base.config.proxy_providers import ProxyProvider
 from hdfsd.base.errors import StandbyError
 from hdfsd.base.ids import Address
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.config.proxy_providers import ProxyProvider
-from hdfsd.rpc.retry import Backoff
-from hdfsd.rpc.server import Call, RpcServer
-from hdfsd.sim.ports.world import Process, SimWorld
-from hdfsd.wire.messages import client_namenode, ha_service
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.client.namenodes.proxy import NameNodeProxy
+from hdfsd.protocol.rpc.calling.retry import Backoff
+from hdfsd.protocol.rpc.server import Call, RpcServer
+from hdfsd.protocol.wire.messages import client_namenode, ha_service
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
+from simulator.ports.world import Process, SimWorld
 
 PORT = 8020
 TIMEOUT_MS = 5_000

@@ -9,20 +9,20 @@ from functools import partial
 from unittest.mock import patch
 
 from hdfsd.base import native
+from hdfsd.base.ports.audit_output import AuditOutput
 from hdfsd.namenode.background.file_keys import FileKeys, KeySource
 from hdfsd.namenode.calls.audit import AuditLog
 from hdfsd.namenode.calls.native_calls import run_handlers, run_key
 from hdfsd.namenode.calls.routed_calls import RoutedCalls
+from hdfsd.namenode.namespace.state import inode_records
+from hdfsd.namenode.namespace.state.tables.inode import NO_ROW
 from hdfsd.namenode.state.background_work import repeat
 from hdfsd.namenode.state.write_replies import Created, packed, unpacked
-from hdfsd.namespace.state import inode_records
-from hdfsd.namespace.state.inode import NO_ROW
-from hdfsd.ports.audit_output import AuditOutput
-from hdfsd.rpc.client_connection import ClientConnection, Response
-from hdfsd.rpc.policy import Stages
-from hdfsd.rpc.runs import Answered, Run, RunHandler
-from hdfsd.rpc.server import RpcServer
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS, Method
+from hdfsd.protocol.rpc.calling.client_connection import ClientConnection, Response
+from hdfsd.protocol.rpc.policy import Stages
+from hdfsd.protocol.rpc.runs import Answered, Run, RunHandler
+from hdfsd.protocol.rpc.server import RpcServer
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS, Method
 from tests.support.child_ids import child_ids
 from tests.support.fakes.recording_transport import OneAddress, RecordingTransport
 from tests.support.fakes.small_namenode import CLIENT, HandlerRig

@@ -13,27 +13,27 @@ from dataclasses import replace
 from functools import cache, partial, wraps
 from typing import Any
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.nameservices import JournalAddress
+from hdfsd.base.config.settings.journalnode import JournalNodeSettings
+from hdfsd.base.config.settings.namenode import QuorumSettings
 from hdfsd.base.errors import IOFault
 from hdfsd.base.ids import Address, TxId
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import JournalAddress
-from hdfsd.config.settings.journalnode import JournalNodeSettings
-from hdfsd.config.settings.namenode import QuorumSettings
-from hdfsd.editlog import files
-from hdfsd.editlog.frames import FrameScanner
-from hdfsd.journal.journal import HostedJournal
-from hdfsd.journal.node import JournalNode
-from hdfsd.journal.server import JournalNodeServer
-from hdfsd.journal.service import JournalService
-from hdfsd.ports.journal import JournalReader, JournalWriter
-from hdfsd.quorum.channels import JournalChannels
-from hdfsd.quorum.journal import QuorumJournal
-from hdfsd.rpc.server import DEFERRED, Call
-from hdfsd.sim.every_call import CALM_DISK, CALM_NETWORK
-from hdfsd.sim.journals import CURRENT_DIR, HTTP_PORT, INFO, JOURNAL_ID, RPC_PORT
-from hdfsd.sim.ports.disk import Platter
-from hdfsd.sim.ports.world import Process, SimWorld
-from hdfsd.web.daemons.journalnode_pages import JournalNodePages
+from hdfsd.base.ports.journal import JournalReader, JournalWriter
+from hdfsd.daemons.web.daemons.journalnode_pages import JournalNodePages
+from hdfsd.journal.editlog import files
+from hdfsd.journal.editlog.frames import FrameScanner
+from hdfsd.journal.node.journal import HostedJournal
+from hdfsd.journal.node.node import JournalNode
+from hdfsd.journal.node.server import JournalNodeServer
+from hdfsd.journal.node.service import JournalService
+from hdfsd.journal.quorum.channels import JournalChannels
+from hdfsd.journal.quorum.journal import QuorumJournal
+from hdfsd.protocol.rpc.server import DEFERRED, Call
+from simulator.journals import CURRENT_DIR, HTTP_PORT, INFO, JOURNAL_ID, RPC_PORT
+from simulator.ports.disk import Platter
+from simulator.ports.world import Process, SimWorld
+from simulator.worlds.every_call import CALM_DISK, CALM_NETWORK
 from tests.support.edit_frames import frames
 
 SETTINGS = QuorumSettings.from_configuration(Configuration.parse([], {}))

@@ -5,30 +5,30 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Callable, Coroutine
 from typing import Any, TypeVar
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.ids import Address, TxId
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.editlog import files
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
+from hdfsd.base.ports.http import Handler
+from hdfsd.daemons.web.namenode.routes import NameNodePages
+from hdfsd.journal.editlog import files
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.ha.lifecycle import Lifecycle
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.secondary.primary import PrimaryNameNode
+from hdfsd.namenode.secondary.storage import CheckpointStorage
+from hdfsd.namenode.secondary.workflow import CheckpointWorkflow, Report
 from hdfsd.namenode.server import NameNodeServer
+from hdfsd.namenode.standby.checkpoints import Outcome
 from hdfsd.namenode.state.state import new_namespace
 from hdfsd.namenode.storage.name_directories import IMAGE, NameStorage
-from hdfsd.ports.http import Handler
-from hdfsd.rpc.client import RpcClient
-from hdfsd.secondary.primary import PrimaryNameNode
-from hdfsd.secondary.storage import CheckpointStorage
-from hdfsd.secondary.workflow import CheckpointWorkflow, Report
-from hdfsd.sim.cluster import InlineSnapshots, NoGroups
-from hdfsd.sim.ports.disk import DiskFaults
-from hdfsd.sim.ports.network import NetworkFaults
-from hdfsd.sim.ports.world import Process, SimWorld
-from hdfsd.standby.checkpoints import Outcome
-from hdfsd.web.namenode.routes import NameNodePages
-from hdfsd.wire.messages import acl, client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL, NAMENODE_PROTOCOL
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.messages import acl, client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, NAMENODE_PROTOCOL
+from simulator.cluster import InlineSnapshots, NoGroups
+from simulator.ports.disk import DiskFaults
+from simulator.ports.network import NetworkFaults
+from simulator.ports.world import Process, SimWorld
 from tests.support.fakes.small_namenode import INFO
 
 T = TypeVar("T")

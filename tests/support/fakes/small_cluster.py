@@ -5,12 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 
-from hdfsd.sim.cluster import PAIR, Cluster, Layout
-from hdfsd.sim.cluster_seeds import draw
-from hdfsd.sim.operators import Operators
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.sim.ports.world import Machine, Process, SimWorld
-from hdfsd.sim.workload import first_write
+from simulator.cluster import PAIR, Cluster, Layout
+from simulator.operators import Operators
+from simulator.ports.randomness import SimDice
+from simulator.ports.world import Machine, Process, SimWorld
+from simulator.workload import first_write
+from simulator.worlds.cluster_seeds import draw
 
 RESTART_MS = 50
 

@@ -14,16 +14,15 @@ from itertools import count
 from types import SimpleNamespace
 from typing import Any, TypeVar
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo, StorageInfo, TxId
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.editlog import codec
-from hdfsd.editlog.ops import EditOp
-from hdfsd.editlog.receipts import CallReader, receipt_in
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
+from hdfsd.base.ports.forked_writer import WrittenFile
+from hdfsd.journal.editlog import codec
+from hdfsd.journal.editlog.ops import EditOp
+from hdfsd.journal.editlog.receipts import CallReader, receipt_in
 from hdfsd.namenode.background.monitors import Monitors
+from hdfsd.namenode.blocks.manager import BlockManager
 from hdfsd.namenode.calls.block_access import BlockAccess
 from hdfsd.namenode.calls.delegation_tokens import DelegationTokens
 from hdfsd.namenode.calls.handler_context import HandlerContext
@@ -31,25 +30,26 @@ from hdfsd.namenode.calls.principals import Rights
 from hdfsd.namenode.edits.backup_nodes import Subordinates
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.ha.lifecycle import Lifecycle
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.state import inode_records
 from hdfsd.namenode.services.client import ClientService
 from hdfsd.namenode.services.datanode import DatanodeService
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namespace.state import inode_records
-from hdfsd.ports.forked_writer import WrittenFile
-from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.connection import Caller
-from hdfsd.rpc.terms import Term
-from hdfsd.sim.ports.clock import EPOCH_MS
-from hdfsd.sim.ports.disk import SimDisk
-from hdfsd.sim.ports.http import SimHttpClient, SimHttpServer
-from hdfsd.sim.ports.network import SimNetwork
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.sim.ports.world import SimWorld
-from hdfsd.wire.integers import int64, uint64
-from hdfsd.wire.messages import acl, client_namenode, datanode, hdfs
-from hdfsd.wire.services import CLIENT_PROTOCOL, JOURNAL_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.rpc.late_calls.terms import Term
+from hdfsd.protocol.wire.integers import int64, uint64
+from hdfsd.protocol.wire.messages import acl, client_namenode, datanode, hdfs
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, JOURNAL_PROTOCOL, PROTOCOLS
+from simulator.ports.clock import EPOCH_MS
+from simulator.ports.disk import SimDisk
+from simulator.ports.http import SimHttpClient, SimHttpServer
+from simulator.ports.network import SimNetwork
+from simulator.ports.randomness import SimDice
+from simulator.ports.world import SimWorld
 from tests.support.child_ids import child_ids
 from tests.support.datanodes import registration
 from tests.support.fakes.clocks import ManualClock

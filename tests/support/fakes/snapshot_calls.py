@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import RemoteFault
-from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.wire.messages import Message, acl, client_namenode, hdfs
+from hdfsd.client.fs.filesystems import HdfsFileSystem
+from hdfsd.protocol.wire.messages import Message, acl, client_namenode, hdfs
 
 
 def status(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from hdfsd.rpc.policy import CallPolicy
+from hdfsd.protocol.rpc.policy import CallPolicy
 
 
 def set_stages(policy: CallPolicy, **stages: Any) -> None:

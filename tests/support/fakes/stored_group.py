@@ -12,13 +12,13 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.replicas.data_port import DataPortSecurity, ErasureSettings
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.config.replicas.data_port import DataPortSecurity, ErasureSettings
 from hdfsd.datanode.copies.reconstruction import Reconstructions
 from hdfsd.datanode.namenodes.messages import extended_block_message
 from hdfsd.datanode.volumes.open_replicas import Writer
-from hdfsd.erasure.layout import Layout
-from hdfsd.wire.messages import erasure_coding, hdfs
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.wire.messages import erasure_coding, hdfs
 from tests.support.fakes.token_cluster import POOL, TokenCluster
 from tests.support.real.units import encode
 from tests.support.waiting import wait_for

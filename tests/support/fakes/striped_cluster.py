@@ -10,18 +10,18 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from hdfsd.base.config.replicas.data_port import DataPortSecurity
 from hdfsd.base.errors import IOFault
 from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_reader import FileRanges
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.config.replicas.data_port import DataPortSecurity
-from hdfsd.erasure.coder import encode
-from hdfsd.erasure.layout import Layout, group_id, unit_index
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.wire.integers import int64, uint64
-from hdfsd.wire.messages import client_namenode as pb
-from hdfsd.wire.messages import hdfs
+from hdfsd.protocol.erasure.coder import encode
+from hdfsd.protocol.erasure.layout import Layout, group_id, unit_index
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.wire.integers import int64, uint64
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.messages import hdfs
 from tests.support.fakes.token_cluster import POOL, TokenCluster
 
 CELL = 2048

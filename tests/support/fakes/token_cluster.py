@@ -8,22 +8,22 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection.block_tokens import BlockTokenSettings
+from hdfsd.base.config.replicas.data_port import DataPortSecurity
+from hdfsd.base.config.settings.client import DataTransferSettings
 from hdfsd.base.tokens import Token
 from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_reader import read_file
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection.block_tokens import BlockTokenSettings
-from hdfsd.config.replicas.data_port import DataPortSecurity
-from hdfsd.config.settings.client import DataTransferSettings
 from hdfsd.datanode.transfer.peers import wall_ms
-from hdfsd.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids
-from hdfsd.security.tokens.block_tokens import KIND, AccessMode, BlockTokenIdentifier
-from hdfsd.security.tokens.encoding import to_proto
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import client_namenode as pb
-from hdfsd.wire.messages import hdfs, security
+from hdfsd.protocol.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids
+from hdfsd.protocol.security.tokens.block_tokens import KIND, AccessMode, BlockTokenIdentifier
+from hdfsd.protocol.security.tokens.encoding import to_proto
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.messages import hdfs, security
 from tests.unit.datanode.conftest import NAMESPACE, SETTINGS, Node
 
 POOL = NAMESPACE.block_pool_id

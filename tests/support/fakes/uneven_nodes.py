@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from hdfsd.balancing.cluster_view import Group, LocatedBlock, Move, Replica
-from hdfsd.balancing.schedule import Schedule
-from hdfsd.balancing.settings import MoveSettings
-from hdfsd.config.configuration import Configuration
-from hdfsd.wire.messages import hdfs
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.protocol.wire.messages import hdfs
+from hdfsd.tools.balancing.cluster_view import Group, LocatedBlock, Move, Replica
+from hdfsd.tools.balancing.schedule import Schedule
+from hdfsd.tools.balancing.settings import MoveSettings
 
 
 def group(

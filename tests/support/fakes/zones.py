@@ -8,21 +8,21 @@ from collections.abc import Callable, Coroutine
 from itertools import count
 from typing import Any
 
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog.ops import EditOp
+from hdfsd.base.config.settings.namespace import Limits
+from hdfsd.base.ports.key_provider import EncryptedKey
+from hdfsd.journal.editlog.ops import EditOp
 from hdfsd.namenode.background.file_keys import FileKeys
 from hdfsd.namenode.background.reencrypter import Reencrypter
-from hdfsd.namespace import mutate
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.checks.permission import Principal
-from hdfsd.namespace.mutate.zones import create_zone
-from hdfsd.namespace.query import status as query
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.ports.key_provider import EncryptedKey
-from hdfsd.sim.ports.key_provider import SimKeyProvider
-from hdfsd.sim.ports.world import SimWorld
-from hdfsd.wire.messages import acl, client_namenode, encryption, hdfs
+from hdfsd.namenode.namespace import mutate
+from hdfsd.namenode.namespace.apply import apply
+from hdfsd.namenode.namespace.checks.permission import Principal
+from hdfsd.namenode.namespace.mutate.zones import create_zone
+from hdfsd.namenode.namespace.query import status as query
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.wire.messages import acl, client_namenode, encryption, hdfs
+from simulator.ports.key_provider import SimKeyProvider
+from simulator.ports.world import SimWorld
 from tests.support.fakes.small_namenode import FrameLog, HandlerRig
 
 ADMIN = Principal("hdfs", is_superuser=True)

@@ -8,8 +8,8 @@ import os
 from typing import Any
 
 from hdfsd.base import native
-from hdfsd.namespace.state import batch_freeing, usage
-from hdfsd.namespace.state.inode import NO_ROW
+from hdfsd.namenode.namespace.state import batch_freeing, usage
+from hdfsd.namenode.namespace.state.tables.inode import NO_ROW
 
 
 def free_the_missing_parent() -> None:

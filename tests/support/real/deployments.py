@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any, Self
 
 from hdfsd.base.ids import Address
-from hdfsd.minicluster.site_files import site_xml
 from hdfsd.testing import Cluster
+from hdfsd.testing.minicluster.site_files import site_xml
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.ports import HOST, free_ports
 from tests.support.real.processes import Process, Processes

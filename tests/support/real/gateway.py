@@ -7,7 +7,7 @@ import shutil
 from collections.abc import Mapping
 from pathlib import Path
 
-from hdfsd.minicluster.site_files import site_xml
+from hdfsd.testing.minicluster.site_files import site_xml
 from tests.support.real.ports import HOST, free_ports
 from tests.support.real.processes import Process
 

@@ -6,14 +6,14 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.journalnode import JournalNodeSettings
+from hdfsd.base.config.settings.namenode import QuorumSettings
 from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo, TxId
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.journalnode import JournalNodeSettings
-from hdfsd.config.settings.namenode import QuorumSettings
 from hdfsd.daemons.journalnode import JournalNodeDaemon
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.quorum.channels import JournalChannels
-from hdfsd.quorum.journal import QuorumJournal
+from hdfsd.journal.quorum.channels import JournalChannels
+from hdfsd.journal.quorum.journal import QuorumJournal
 from tests.support.edit_frames import frames
 from tests.support.real.ports import free_ports
 

@@ -7,9 +7,9 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from hdfsd.config.protection.security import Keytab, Role, SecuritySettings
+from hdfsd.base.config.protection.security import Keytab, Role, SecuritySettings
 from hdfsd.io.security.login import RealLogin
-from hdfsd.minicluster.realm import NAME, Realm
+from hdfsd.testing.minicluster.realm import NAME, Realm
 from tests.support.real.ports import free_ports
 from tests.support.real.processes import Processes
 

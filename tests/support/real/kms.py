@@ -9,8 +9,8 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any, Self
 
-from hdfsd.minicluster.realm import Realm
-from hdfsd.minicluster.site_files import site_xml
+from hdfsd.testing.minicluster.realm import Realm
+from hdfsd.testing.minicluster.site_files import site_xml
 from tests.support.real.ports import HOST, free_ports
 from tests.support.real.processes import Process
 

@@ -17,15 +17,15 @@ from signal import Signals
 from typing import Any, Self
 
 from hdfsd.base.ids import Address
-from hdfsd.minicluster import cluster as local_cluster
-from hdfsd.minicluster.credentials import namenode_login, realm_of
-from hdfsd.minicluster.layout import ClusterDaemon
-from hdfsd.minicluster.processes import ProcessId, is_listening
-from hdfsd.minicluster.realm import Realm
-from hdfsd.minicluster.record import ClusterRecord
-from hdfsd.ports.login import Login
+from hdfsd.base.ports.login import Login
 from hdfsd.testing import Cluster, Daemon, Fault
 from hdfsd.testing.faults import ProcessFaults
+from hdfsd.testing.minicluster import cluster as local_cluster
+from hdfsd.testing.minicluster.credentials import namenode_login, realm_of
+from hdfsd.testing.minicluster.layout import ClusterDaemon
+from hdfsd.testing.minicluster.processes import ProcessId, is_listening
+from hdfsd.testing.minicluster.realm import Realm
+from hdfsd.testing.minicluster.record import ClusterRecord
 from tests.support.real.commands import run_hdfsd
 from tests.support.real.deployments import Deployment, defined
 from tests.support.real.listeners import exposed

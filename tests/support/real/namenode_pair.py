@@ -7,8 +7,8 @@ from collections.abc import Mapping, Sequence
 from hdfs_native import Client
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.wire.messages import ha_service
-from hdfsd.wire.services import HA_SERVICE_PROTOCOL
+from hdfsd.protocol.wire.messages import ha_service
+from hdfsd.protocol.wire.services import HA_SERVICE_PROTOCOL
 from tests.interop.hadoop import HDFSD, NAMENODES, NAMESERVICE, Daemons, Hadoop
 from tests.support.real.processes import Process
 from tests.support.real.rpc_calls import call

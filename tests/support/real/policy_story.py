@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable
 from pathlib import Path
 
-from hdfsd.mirror.target import snapshots_of
+from hdfsd.tools.mirror.target import snapshots_of
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.deployments import run_as
 from tests.support.real.trees import root_of

@@ -12,7 +12,7 @@ import os
 import tempfile
 from pathlib import Path
 
-from hdfsd.minicluster.processes import is_free
+from hdfsd.testing.minicluster.processes import is_free
 
 HOST = "127.0.0.1"
 PORT_FIRST, PORT_END = 10_000, 20_000

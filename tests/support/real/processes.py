@@ -22,7 +22,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import IO, Any, Self
 
-from hdfsd.minicluster.processes import ProcessId
+from hdfsd.testing.minicluster.processes import ProcessId
 from tests.support.real.commands import HDFSD, in_network
 from tests.support.real.fork_server import Child, fork_request, is_readable
 from tests.support.real.listeners import exposed, family_of, listeners

@@ -6,14 +6,14 @@ from typing import Any
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import Address
+from hdfsd.base.ports.login import Login
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.site import current_user
-from hdfsd.ports.login import Login
-from hdfsd.rpc.client import RpcClient
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.messages import Message, client_namenode, ha_service
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, HA_SERVICE_PROTOCOL
 from hdfsd.testing.control import run as in_own_loop
-from hdfsd.wire.messages import Message, client_namenode, ha_service
-from hdfsd.wire.services import CLIENT_PROTOCOL, HA_SERVICE_PROTOCOL
 
 CALL_MS = 60_000
 STATE_MS = 1000

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from hdfsd.base.errors import ConnectFailed, HdfsdError, RetriableError
 from hdfsd.base.ids import Address
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 from tests.support.real.ports import HOST
 from tests.support.real.rpc_calls import call
 from tests.support.waiting import wait_for

@@ -11,10 +11,10 @@ from pathlib import Path
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.client.acl_texts import acl_entry_text, parse_acl_spec
-from hdfsd.copying.places import Clients, Place
-from hdfsd.fs.filesystem_types import FileStatus
+from hdfsd.client.fs.filesystem_types import FileStatus
 from hdfsd.io.site import read_configuration
-from hdfsd.wire.messages import xattr
+from hdfsd.protocol.wire.messages import xattr
+from hdfsd.tools.copying.places import Clients, Place
 from tests.interop.hadoop import write_conf
 
 PROVIDER = "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider"

@@ -14,11 +14,11 @@ from pathlib import Path
 
 import numpy as np
 
-from hdfsd.erasure.layout import Layout, layout_of
+from hdfsd.protocol.erasure.layout import Layout, layout_of
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
 from hdfsd.testing import Cluster
 from hdfsd.testing.replicas import WHOLE_FILE
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import client_namenode, hdfs
 
 Units = dict[int, list[Path]]
 """The block files of a group's finalized units, by index. A unit may have several copies."""

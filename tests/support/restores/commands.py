@@ -13,10 +13,10 @@ from typing import Any
 from unittest.mock import patch
 
 from hdfsd.base.errors import LinkError
-from hdfsd.cli.snapshots import command
-from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.wire.messages import Message
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.client.fs.filesystems import HdfsFileSystem
+from hdfsd.protocol.wire.messages import Message
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.tools.snapshots.commands import command
 
 KILL, LOST_CALL, CONTROL_C = "kill", "lost call", "Ctrl-C"
 UNWATCHED = frozenset(

@@ -13,7 +13,7 @@ from contextlib import closing
 from pathlib import Path
 from unittest.mock import patch
 
-from hdfsd.fs.filesystems import HdfsFileSystem
+from hdfsd.client.fs.filesystems import HdfsFileSystem
 from tests.support.real.trees import root_of
 from tests.support.restores.commands import Command, Interruption
 from tests.support.restores.model import USERS, Tree, is_within

@@ -11,10 +11,10 @@ from datetime import UTC, datetime
 from hdfsd.base.errors import RemoteFault
 from hdfsd.client.acl_texts import parse_acl_spec
 from hdfsd.client.file_writer import FileWriter
+from hdfsd.client.fs.filesystems import HdfsFileSystem
 from hdfsd.client.new_file import FLAGS, NewFile
-from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
-from hdfsd.wire.messages import client_namenode, erasure_coding, hdfs, xattr
+from hdfsd.protocol.wire.checksum import ChecksumType, ChunkChecksum
+from hdfsd.protocol.wire.messages import client_namenode, erasure_coding, hdfs, xattr
 from tests.support.restores.model import (
     GROUPS,
     USERS,

@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import Any
 
 from hdfsd.client.acl_texts import acl_entry_text
-from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.wire.messages import acl, client_namenode, hdfs, xattr
+from hdfsd.client.fs.filesystems import HdfsFileSystem
+from hdfsd.protocol.wire.messages import acl, client_namenode, hdfs, xattr
 from tests.support.restores.model import Entry, Tree
 from tests.support.restores.wishes import Part
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.errors import RemoteFault
-from hdfsd.wire.messages import client_namenode, security
+from hdfsd.protocol.wire.messages import client_namenode, security
 from tests.support.aged.history import NUMBERS_LEFT
 from tests.support.real.mini_cluster import MiniCluster
 from tests.system.aged.checks import assert_failover_loses_nothing

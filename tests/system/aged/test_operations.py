@@ -14,7 +14,7 @@ from urllib.request import urlopen
 import pytest
 from playwright.sync_api import expect
 
-from hdfsd.wire.messages import client_namenode, inotify
+from hdfsd.protocol.wire.messages import client_namenode, inotify
 from tests.support.aged.history import RECENT_SEGMENTS
 from tests.support.aged.storage import KEY
 from tests.support.real.commands import IGNORE_SPACE, output_of, run_hdfsd

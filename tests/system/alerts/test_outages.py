@@ -17,7 +17,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.second_replica import SECOND_REPLICA_KEY
+from hdfsd.base.config.second_replica import SECOND_REPLICA_KEY
 from hdfsd.testing import Fault
 from tests.support.real.dead_appender import append_and_die
 from tests.support.real.deployments import defined

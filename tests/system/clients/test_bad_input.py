@@ -12,10 +12,10 @@ import pytest
 from hdfs_native import WriteOptions
 
 from hdfsd.base.errors import RemoteFault
-from hdfsd.rpc.client_connection import ClientConnection
-from hdfsd.wire.messages import client_namenode, data_transfer, qjournal
-from hdfsd.wire.packets import Op, operation
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS, QJOURNAL_PROTOCOL
+from hdfsd.protocol.rpc.calling.client_connection import ClientConnection
+from hdfsd.protocol.wire.messages import client_namenode, data_transfer, qjournal
+from hdfsd.protocol.wire.packets import Op, operation
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS, QJOURNAL_PROTOCOL
 from tests.support.real.files import files_in
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.real.ports import HOST

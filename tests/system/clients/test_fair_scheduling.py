@@ -13,11 +13,11 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Address
-from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.scheduling.settings import FAIR_QUEUE, PLAIN_QUEUE
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.rpc.scheduling.settings import FAIR_QUEUE, PLAIN_QUEUE
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 from hdfsd.testing import Cluster
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
 from tests.support.real.commands import run_hdfsd
 from tests.support.real.mini_cluster import PATIENT
 from tests.support.real.ports import free_ports

@@ -17,8 +17,8 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import AccessControl
-from hdfsd.wire.messages import Message, acl, client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.wire.messages import Message, acl, client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 from tests.support.real.commands import HDFSD
 from tests.support.real.deployments import SingleSite
 from tests.support.real.rpc_calls import rpc_client

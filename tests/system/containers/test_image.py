@@ -14,11 +14,11 @@ from typing import Any
 import pytest
 import yaml
 
-from hdfsd.config.checks.review import Daemon, review
-from hdfsd.config.settings.datanode import DataNodeSettings
-from hdfsd.config.settings.failover import FailoverSettings
+from hdfsd.base.config.checks.review import Daemon, review
+from hdfsd.base.config.settings.datanode import DataNodeSettings
+from hdfsd.base.config.settings.failover import FailoverSettings
 from hdfsd.io.site import read_configuration
-from hdfsd.minicluster.layout import ClusterOptions, port_names, standard_ports
+from hdfsd.testing.minicluster.layout import ClusterOptions, port_names, standard_ports
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.listeners import family_of
 from tests.support.real.mini_cluster import SMALL

@@ -16,13 +16,13 @@ import pytest
 
 from hdfsd.base.errors import FileNotFound
 from hdfsd.client.new_file import NewFile
-from hdfsd.copying import tree_copy
-from hdfsd.copying.handles import HdfsHandle
-from hdfsd.copying.job import Job, Request
-from hdfsd.copying.places import Place
-from hdfsd.copying.rules import Rules
-from hdfsd.copying.tally import Tally
 from hdfsd.testing import Cluster
+from hdfsd.tools.copying import tree_copy
+from hdfsd.tools.copying.handles import HdfsHandle
+from hdfsd.tools.copying.places import Place
+from hdfsd.tools.copying.rules import Rules
+from hdfsd.tools.copying.tally import Tally
+from hdfsd.tools.distcp.job import Job, Request
 from tests.support.real.commands import HDFSD, run_hdfsd
 from tests.support.real.mounts import mounted, shell
 from tests.support.real.processes import Process

@@ -24,19 +24,19 @@ from urllib.request import urlopen
 import pytest
 
 from hdfsd.base.errors import HdfsdError, LinkError
+from hdfsd.client.fs.filesystems import HdfsFileSystem
 from hdfsd.client.new_file import NewFile
-from hdfsd.copying.changes import Changes
-from hdfsd.copying.places import Place
-from hdfsd.copying.replay import Replay
-from hdfsd.deploy.shipped_files import shipped_text
-from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.mirror import pairing, rounds
-from hdfsd.mirror.audit import ReplacementGuard
-from hdfsd.mirror.growing import GrowingFiles
-from hdfsd.mirror.rounds import Rounds
-from hdfsd.mirror.state import NeedsOperator, Step
-from hdfsd.mirror.target import RULES, Target, snapshots_of
 from hdfsd.testing import Cluster
+from hdfsd.tools.copying.changes import Changes
+from hdfsd.tools.copying.places import Place
+from hdfsd.tools.copying.replay import Replay
+from hdfsd.tools.deploy.shipped_files import shipped_text
+from hdfsd.tools.mirror import pairing, rounds
+from hdfsd.tools.mirror.audit import ReplacementGuard
+from hdfsd.tools.mirror.growing import GrowingFiles
+from hdfsd.tools.mirror.rounds import Rounds
+from hdfsd.tools.mirror.state import NeedsOperator, Step
+from hdfsd.tools.mirror.target import RULES, Target, snapshots_of
 from tests.soak.seeds import FRESH_SEED, soak_after
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mini_cluster import PATIENT

@@ -1,4 +1,5 @@
-"""`hdfsd snapshots restore` on a real cluster. tests/unit/snapshots has the races and the rules."""
+"""`hdfsd snapshots restore` on a real cluster. tests/unit/tools/snapshots has the races and the
+rules."""
 
 from __future__ import annotations
 
@@ -14,9 +15,9 @@ from pathlib import Path
 import pytest
 
 from hdfsd.client.new_file import FLAGS, NewFile
-from hdfsd.copying.places import Place
+from hdfsd.protocol.wire.checksum import ChecksumType, ChunkChecksum
 from hdfsd.testing import Cluster
-from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
+from hdfsd.tools.copying.places import Place
 from tests.support.distcp_runs import take_snapshot
 from tests.support.real.commands import HDFSD, run_hdfsd
 from tests.support.real.deployments import must

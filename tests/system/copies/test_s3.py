@@ -20,11 +20,11 @@ from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 
 from hdfsd.base.errors import IOFault
-from hdfsd.cli.distcp.command import main
-from hdfsd.copying import object_keys
-from hdfsd.copying.fsspec_handles import FsspecHandle
-from hdfsd.copying.handles import LocalHandle
-from hdfsd.copying.s3_handles import S3Handle
+from hdfsd.tools.copying.handles import LocalHandle
+from hdfsd.tools.copying.stores import object_keys
+from hdfsd.tools.copying.stores.fsspec_handles import FsspecHandle
+from hdfsd.tools.copying.stores.s3_handles import S3Handle
+from hdfsd.tools.distcp.command import main
 from tests.soak.seeds import soak_after
 from tests.support.real.ports import free_ports
 from tests.support.real.processes import Process
@@ -387,7 +387,7 @@ def test_other_object_stores_get_no_new_bucket(
     world: World, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     """s3fs serves as any other implementation of fsspec here."""
-    monkeypatch.setattr("hdfsd.copying.places.S3_ROOTS", ())
+    monkeypatch.setattr("hdfsd.tools.copying.places.S3_ROOTS", ())
     world.renew({}, {"empty/": b""})
     assert "does not exist" in distcp(world.local, "s3://mistyped/d")[1]
     assert distcp("-update", world.local, world.remote)[0] == 0

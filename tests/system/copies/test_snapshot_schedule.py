@@ -16,12 +16,12 @@ import pytest
 import yaml
 
 from hdfsd.base.snapshot_policy import HOUR_MS, Policy
-from hdfsd.copying.places import Place
-from hdfsd.deploy.shipped_files import shipped_text
-from hdfsd.deploy.site_plan import SNAPSHOT_UNITS
-from hdfsd.mirror.target import now_ms, snapshots_of
-from hdfsd.snapshots import retention, schedule
-from hdfsd.snapshots.capacity import DIRECTORY_KEY, FILE_SYSTEM_KEY
+from hdfsd.tools.copying.places import Place
+from hdfsd.tools.deploy.shipped_files import shipped_text
+from hdfsd.tools.deploy.site_plan import SNAPSHOT_UNITS
+from hdfsd.tools.mirror.target import now_ms, snapshots_of
+from hdfsd.tools.snapshots import retention, schedule
+from hdfsd.tools.snapshots.capacity import DIRECTORY_KEY, FILE_SYSTEM_KEY
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.lease_servers import MANIFESTS
 from tests.support.real.mini_cluster import SMALL, MiniCluster, StartCluster

@@ -9,8 +9,8 @@ from contextlib import ExitStack
 
 import pytest
 
-from hdfsd.cli.snapshots import command, policy_search
-from hdfsd.deploy.shipped_files import shipped_text
+from hdfsd.tools.deploy.shipped_files import shipped_text
+from hdfsd.tools.snapshots.commands import command, policy_search
 from tests.support.real.mini_cluster import SMALL, MiniCluster, StartCluster
 from tests.support.real.trees import root_of
 

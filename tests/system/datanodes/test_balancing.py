@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.config.protection.token_signing import ALGORITHM_KEY
+from hdfsd.base.config.protection.token_signing import ALGORITHM_KEY
 from hdfsd.testing import Cluster
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mini_cluster import PATIENT

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.real.units import check_units, located_blocks, stored_units
 from tests.system.witnesses import ask_active, client_of

@@ -19,9 +19,9 @@ from xml.etree import ElementTree
 import pytest
 from playwright.sync_api import Page, expect
 
-from hdfsd.minicluster.site_files import site_xml
 from hdfsd.testing import Cluster
 from hdfsd.testing.daemon import Daemon
+from hdfsd.testing.minicluster.site_files import site_xml
 from tests.support.real.browser import layout_problems
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mini_cluster import PATIENT

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.waiting import wait_for
 from tests.system.witnesses import ask_active, client_of

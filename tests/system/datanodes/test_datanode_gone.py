@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.real.processes import Process
 from tests.system.witnesses import ask_active

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.support.real.datanode_restarts import DATANODES, restart
 from tests.support.real.gateway import CLUSTER_KEYS, USER, Gateway
 from tests.support.real.mini_cluster import MiniCluster, StartCluster

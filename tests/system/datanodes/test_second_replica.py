@@ -10,7 +10,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from hdfsd.config.second_replica import SECOND_REPLICA_KEY
+from hdfsd.base.config.second_replica import SECOND_REPLICA_KEY
 from hdfsd.testing import Cluster
 from tests.support.real.commands import run_hdfsd
 from tests.support.waiting import PATIENCE_S, wait_for

@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 
+from hdfsd.protocol.wire.messages import client_namenode
 from hdfsd.testing import Cluster
-from hdfsd.wire.messages import client_namenode
 from tests.support.real.commands import run_hdfsd
 from tests.support.real.deployments import must
 from tests.support.real.mini_cluster import PATIENT

@@ -9,8 +9,8 @@ from http.client import HTTPConnection
 from pathlib import Path
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.wire.messages import client_namenode as pb
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 from tests.interop.hadoop import NAMENODES, without_jars
 from tests.support.real.namenode_pair import NameNodePair
 from tests.support.real.ports import HOST

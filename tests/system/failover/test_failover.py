@@ -12,8 +12,8 @@ import pytest
 from hdfs_native import Client
 
 from hdfsd.base.errors import HdfsdError, OutcomeUnknown
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 from tests.support.real.mini_cluster import FINDS_FROZEN, MiniCluster, StartCluster
 from tests.support.real.rpc_calls import rpc_client
 from tests.support.waiting import wait_for

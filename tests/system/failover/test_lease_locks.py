@@ -13,14 +13,14 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 
+from hdfsd.base.config.settings.locks import lease_settings
 from hdfsd.base.errors import StorageError
-from hdfsd.config.settings.locks import lease_settings
+from hdfsd.base.ports.coordination import SessionState
+from hdfsd.base.ports.lease_store import Holder, Record
+from hdfsd.base.ports.znode_acl import parse_acl
 from hdfsd.io.locks.lease_stores import store_of
 from hdfsd.io.locks.zookeeper import ZooKeeperCoordination
 from hdfsd.io.site import configuration_of
-from hdfsd.ports.coordination import SessionState
-from hdfsd.ports.lease_store import Holder, Record
-from hdfsd.ports.znode_acl import parse_acl
 from tests.support import certificates
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.deployments import write_keys

@@ -13,17 +13,17 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.failover import FailoverSettings
 from hdfsd.base.errors import ConnectFailed, HdfsdError, LinkError, OutcomeUnknown, StorageError
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.failover import FailoverSettings
-from hdfsd.io.locks.choose import coordination_of
-from hdfsd.ports.coordination import (
+from hdfsd.base.ports.coordination import (
     Coordination,
     LockView,
     RehearsingLock,
     SeizableLock,
     SessionState,
 )
+from hdfsd.daemons.lock_choice import coordination_of
 from tests.support.real.commands import output_of
 from tests.support.real.deployments import write_keys
 from tests.support.real.lease_servers import KUBERNETES_BIN, MANIFESTS, Etcd, Kubernetes
@@ -34,7 +34,7 @@ pytestmark = [pytest.mark.system, pytest.mark.zookeeper]
 Keys = dict[str, str]
 HOLDER = """
 import asyncio
-from hdfsd.deploy.survey import lock_service
+from hdfsd.tools.deploy.survey import lock_service
 from hdfsd.io.site import configuration_of
 async def main():
     async with lock_service(configuration_of([])[0]) as (lock, _):

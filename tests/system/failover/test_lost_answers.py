@@ -12,14 +12,14 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.proxy_providers import ProxyProvider, Search
 from hdfsd.base.ids import Address
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.config.proxy_providers import ProxyProvider, Search
+from hdfsd.client.namenodes.proxy import NameNodeProxy
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.site import current_user
-from hdfsd.rpc.retry import Backoff
-from hdfsd.wire.messages import acl, client_namenode
+from hdfsd.protocol.rpc.calling.retry import Backoff
+from hdfsd.protocol.wire.messages import acl, client_namenode
 from tests.support.real.mini_cluster import StartCluster
 from tests.system.lost_answers import LossyCluster
 

@@ -15,7 +15,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from hdfsd.config.proxy_providers import Search
+from hdfsd.base.config.proxy_providers import Search
 from tests.support.real.deployments import defined
 from tests.support.real.ports import HOST, free_ports
 from tests.support.waiting import wait_for

@@ -6,10 +6,10 @@ import socket
 
 import pytest
 
-from hdfsd.rpc.client_connection import ClientConnection, Response
-from hdfsd.wire.messages import Message, acl
-from hdfsd.wire.messages import client_namenode as c
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.rpc.calling.client_connection import ClientConnection, Response
+from hdfsd.protocol.wire.messages import Message, acl
+from hdfsd.protocol.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 from tests.support.real.mini_cluster import SMALL, StartCluster
 from tests.support.routed_frames import context_of, routed
 from tests.support.waiting import PATIENCE_S

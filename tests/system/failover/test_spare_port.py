@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from hdfsd.io.http.spare_port import reclaimed
-from hdfsd.minicluster.processes import is_listening
+from hdfsd.testing.minicluster.processes import is_listening
 from tests.support.real.ports import free_ports
 from tests.system.controller_pair import Pair
 
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.system
 
 CONTROLLER = """
 import sys
-from hdfsd.config.settings import failover
+from hdfsd.base.config.settings import failover
 from hdfsd.cli.main import main
 failover.PAGES_PORT = int(sys.argv[1])
 sys.exit(main(sys.argv[2:]))

@@ -15,19 +15,19 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.nameservices import NameNodeAddresses
 from hdfsd.base.errors import ConfigError, ConnectFailed
 from hdfsd.base.ids import Address
-from hdfsd.config.nameservices import NameNodeAddresses
+from hdfsd.base.ports.shell import OUTPUT_BYTES_MAX, ShellResult
+from hdfsd.base.ports.ssh import SshTarget
 from hdfsd.failover.calls import RequestSource, RpcClients
-from hdfsd.failover.fence_methods import parse_methods
-from hdfsd.failover.fencing import Fencer, FencingFailed, FencingPlan, FencingPorts
+from hdfsd.failover.fence.fence_methods import parse_methods
+from hdfsd.failover.fence.fencing import Fencer, FencingFailed, FencingPlan, FencingPorts
 from hdfsd.io.clock import RealClock
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.shell import RealShell
 from hdfsd.io.ssh import RealSsh
-from hdfsd.ports.shell import OUTPUT_BYTES_MAX, ShellResult
-from hdfsd.ports.ssh import SshTarget
 from tests.support.real.ports import HOST, free_ports
 from tests.support.real.processes import Process, Processes
 from tests.system.controller_pair import GIVES_UP_SOON, started

@@ -8,11 +8,11 @@ import hashlib
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.failover import FailoverSettings
 from hdfsd.base.errors import StorageError
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.failover import FailoverSettings
-from hdfsd.io.locks.choose import coordination_of
-from hdfsd.ports.coordination import Coordination
+from hdfsd.base.ports.coordination import Coordination
+from hdfsd.daemons.lock_choice import coordination_of
 from tests.conftest import ROOT
 from tests.support.real.zookeeper import ZooKeeper
 

@@ -15,9 +15,9 @@ from kazoo.handlers.threading import KazooTimeoutError
 from kazoo.security import ACL, ANYONE_ID_UNSAFE, OPEN_ACL_UNSAFE
 
 from hdfsd.base.errors import ConnectFailed, OutcomeUnknown, StorageError
+from hdfsd.base.ports.coordination import SessionState
+from hdfsd.base.ports.znode_acl import Credential, ZnodeAclEntry, parse_acl, parse_auth
 from hdfsd.io.locks.zookeeper import BREADCRUMB_NAME, ZooKeeperCoordination
-from hdfsd.ports.coordination import SessionState
-from hdfsd.ports.znode_acl import Credential, ZnodeAclEntry, parse_acl, parse_auth
 from tests.support.real.ports import HOST, free_ports
 from tests.support.real.processes import Processes
 from tests.support.real.zookeeper import ZooKeeper
@@ -30,7 +30,7 @@ SHORT_SESSION_MS = 5000
 OPEN = parse_acl("world:anyone:rwcda")
 HOLDER = """
 import asyncio, sys
-from hdfsd.ports.znode_acl import parse_acl
+from hdfsd.base.ports.znode_acl import parse_acl
 from hdfsd.io.locks.zookeeper import ZooKeeperCoordination
 async def main():
     lock = ZooKeeperCoordination(

@@ -14,10 +14,10 @@ from kazoo.security import make_digest_acl
 
 from hdfsd.base.errors import LinkError, StorageError
 from hdfsd.base.ids import Address
+from hdfsd.base.ports.coordination import Breadcrumb, ElectionLost
+from hdfsd.base.ports.znode_acl import parse_acl
 from hdfsd.daemons.failover import NO_PARENT
 from hdfsd.io.locks.zookeeper import BREADCRUMB_NAME, LOCK_NAME, ZooKeeperCoordination
-from hdfsd.ports.coordination import Breadcrumb, ElectionLost
-from hdfsd.ports.znode_acl import parse_acl
 from tests.support.real.processes import Processes
 from tests.support.real.zookeeper import ZooKeeper
 from tests.support.real.zookeeper_ensemble import LAST, NAMES, ZooKeeperEnsemble, client_at

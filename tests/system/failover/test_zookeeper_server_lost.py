@@ -12,10 +12,10 @@ from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
 
 import pytest
 
+from hdfsd.base.ports.coordination import SessionState
+from hdfsd.base.ports.znode_acl import parse_acl
 from hdfsd.io.locks.zookeeper import ZooKeeperCoordination
 from hdfsd.io.zookeeper import connection as zookeeper_connection
-from hdfsd.ports.coordination import SessionState
-from hdfsd.ports.znode_acl import parse_acl
 from tests.support.real.zookeeper import ZooKeeper
 
 pytestmark = [pytest.mark.system, pytest.mark.zookeeper]

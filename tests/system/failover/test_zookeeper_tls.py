@@ -10,21 +10,21 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection.security import SecuritySettings
+from hdfsd.base.config.settings.failover import FailoverSettings
 from hdfsd.base.errors import ConnectFailed, HdfsdError
 from hdfsd.base.ids import Address
-from hdfsd.cli.inspect.doctor_zookeeper import tls_questions
-from hdfsd.cli.inspect.stop_locks import LockQuestions
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection.security import SecuritySettings
-from hdfsd.config.settings.failover import FailoverSettings
 from hdfsd.daemons import failover
+from hdfsd.daemons.lock_choice import coordination_of
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.doctor.collector import members
-from hdfsd.doctor.description import Reply
-from hdfsd.doctor.ensembles import Ensemble
-from hdfsd.doctor.questions import Questions
-from hdfsd.io.locks.choose import coordination_of
 from hdfsd.io.locks.zookeeper import ZooKeeperCoordination
+from hdfsd.tools.doctor.collector import members
+from hdfsd.tools.doctor.commands.doctor_zookeeper import tls_questions
+from hdfsd.tools.doctor.commands.stop_locks import LockQuestions
+from hdfsd.tools.doctor.description import Reply
+from hdfsd.tools.doctor.ensembles import Ensemble
+from hdfsd.tools.doctor.questions import Questions
 from tests.support.certificates import authority, issue
 from tests.support.real.ports import HOST, free_ports
 from tests.support.real.processes import Process

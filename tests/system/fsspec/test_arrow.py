@@ -22,7 +22,7 @@ from fsspec.parquet import open_parquet_file
 from pyarrow.fs import FSSpecHandler, PyFileSystem
 
 from hdfsd.client.file_reader import BlockReader
-from hdfsd.fs.filesystems import HdfsFileSystem
+from hdfsd.client.fs.filesystems import HdfsFileSystem
 from hdfsd.fsspec import HdfsdFileSystem
 from hdfsd.fsspec.arrow import arrow_filesystem
 from tests.support.real.mini_cluster import PATIENCE_S, SMALL, StartCluster

@@ -23,8 +23,8 @@ import pytest
 from fsspec import Callback
 
 from hdfsd.fsspec import HdfsdFileSystem
+from hdfsd.protocol.transfer.stream import Stream
 from hdfsd.testing import Cluster
-from hdfsd.transfer.stream import Stream
 from tests.support.waiting import wait_for
 
 pytestmark = pytest.mark.system
@@ -97,7 +97,7 @@ def test_a_dropped_reader_frees_its_buffer_at_once(fs: HdfsdFileSystem) -> None:
 def test_the_listing_of_a_tar_counts_as_reading_in_order(
     fs: HdfsdFileSystem, top: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("hdfsd.fs.paused_reads.PAUSE_S_MAX", 600)
+    monkeypatch.setattr("hdfsd.client.fs.paused_reads.PAUSE_S_MAX", 600)
     with fs.open(f"{top}/a.tar", "wb") as file, tarfile.open(fileobj=file, mode="w") as tar:
         for number in range(800):
             (member := tarfile.TarInfo(str(number))).size = 30_000

@@ -28,10 +28,10 @@ import pytest
 from fsspec.tests import abstract
 
 from hdfsd.client import file_writer
-from hdfsd.fs import paused_reads
-from hdfsd.fs.filesystems import HdfsFileSystem
+from hdfsd.client.fs import paused_reads
+from hdfsd.client.fs.filesystems import HdfsFileSystem
 from hdfsd.fsspec import HdfsdFileSystem
-from hdfsd.transfer.stream import Stream
+from hdfsd.protocol.transfer.stream import Stream
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.waiting import wait_for
 

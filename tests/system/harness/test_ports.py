@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.failover import configured_hosts
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.failover import configured_hosts
 from tests.conftest import ROOT
 from tests.support.real import ports
 from tests.support.real.ports import HOST, cluster_ports, free_ports

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.minicluster.processes import ProcessId
+from hdfsd.testing.minicluster.processes import ProcessId
 from tests.conftest import ROOT
 from tests.support.real.listeners import listeners
 from tests.support.real.ports import HOST, free_ports

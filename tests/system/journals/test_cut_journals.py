@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Address
-from hdfsd.minicluster.layout import ClusterOptions, port_names
 from hdfsd.testing.faults import LinkProxy
+from hdfsd.testing.minicluster.layout import ClusterOptions, port_names
 from tests.support.real.mini_cluster import StartCluster
 from tests.support.real.ports import cluster_ports
 from tests.support.waiting import wait_for
@@ -96,7 +96,9 @@ def test_the_other_takes_over(
     assert cluster.wait_for_active()["id"] == "nn1"
     # The log gives the reason of the exit in one line, with the error of each journal.
     log = (cluster.directory / "logs/nn2.log").read_text()
-    (reason,) = [line for line in log.splitlines() if " ERROR hdfsd.quorum.writer: " in line]
+    (reason,) = [
+        line for line in log.splitlines() if " ERROR hdfsd.journal.quorum.writer: " in line
+    ]
     assert "no quorum of journals (" in reason
     assert reason.count("127.0.0.1:") >= 3, reason
     links.each(LinkProxy.heal)

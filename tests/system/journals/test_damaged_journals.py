@@ -11,11 +11,11 @@ import pytest
 
 from hdfsd.base.errors import QuorumLost
 from hdfsd.base.ids import TxId
-from hdfsd.cli.inspect import journal as command
-from hdfsd.editlog import files
-from hdfsd.editlog.segment import header
 from hdfsd.io.files.disk import RealDisk
-from hdfsd.ports.journal_content import EditsGone
+from hdfsd.journal.editlog import files
+from hdfsd.journal.editlog.segment import header
+from hdfsd.journal.rules.journal_content import EditsGone
+from hdfsd.tools.journals import command as command
 from tests.support.edit_frames import frames
 from tests.support.real.files import damage_in_place
 from tests.support.real.journal_rig import Rig, play, read_all, settled, write

@@ -21,10 +21,10 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.editlog.codec import iter_ops
-from hdfsd.editlog.files import parse_segment
-from hdfsd.editlog.ops import MkdirOp
-from hdfsd.editlog.segment import read_header
+from hdfsd.journal.editlog.codec import iter_ops
+from hdfsd.journal.editlog.files import parse_segment
+from hdfsd.journal.editlog.ops import MkdirOp
+from hdfsd.journal.editlog.segment import read_header
 from tests.interop import hadoop
 from tests.interop.hadoop import Hadoop
 from tests.interop.journals import (

@@ -9,9 +9,9 @@ from urllib.request import urlopen
 
 import pytest
 
-from hdfsd.journal import layout
-from hdfsd.wire.messages import client_namenode as pb
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.journal.node import layout
+from hdfsd.protocol.wire.messages import client_namenode as pb
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 from tests.interop.hadoop import HADOOP, HDFSD, NAMESERVICE, Hadoop, without_jars
 from tests.soak.seeds import soak_after
 from tests.support.real.commands import run_hdfsd

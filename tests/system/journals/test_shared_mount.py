@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.cli.inspect.journal_sources import read_directory
-from hdfsd.quorum.inspect import verify
+from hdfsd.tools.journals.inspect import verify
+from hdfsd.tools.journals.journal_sources import read_directory
 from tests.interop.hadoop import NAMENODES, without_jars
 from tests.support.real.faulty_mount import FaultyMount, is_possible, mounted
 from tests.support.real.namenode_pair import NameNodePair

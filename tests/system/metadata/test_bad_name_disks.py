@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.editlog import segment
 from hdfsd.io.files.disk import RealDisk
+from hdfsd.journal.editlog import segment
 from tests.support.real.commands import HDFSD
 from tests.support.real.deployments import SingleSite
 from tests.support.real.files import damage_in_place, edit_in_place

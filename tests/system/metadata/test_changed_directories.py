@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.minicluster.site_files import site_xml
+from hdfsd.testing.minicluster.site_files import site_xml
 from tests.support.real.deployments import SingleSite
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.waiting import wait_for

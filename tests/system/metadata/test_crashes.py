@@ -16,10 +16,10 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Address
-from hdfsd.minicluster.processes import is_listening
 from hdfsd.namenode.storage.crash_mark import CRASHED
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
+from hdfsd.testing.minicluster.processes import is_listening
 from tests.conftest import ROOT
 from tests.support.real.commands import IGNORE_SPACE
 from tests.support.real.deployments import SingleSite, defined

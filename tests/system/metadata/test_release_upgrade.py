@@ -15,10 +15,10 @@ from contextlib import contextmanager
 import pytest
 
 from hdfsd import __version__
-from hdfsd.fs.filesystems import FileSystems
+from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.io.site import configuration_of
-from hdfsd.minicluster.processes import is_listening
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.testing.minicluster.processes import is_listening
 from tests.support.real.mini_cluster import PATIENT, MiniCluster, clusters
 from tests.support.real.releases import LAST_RELEASE, release_environment
 from tests.support.waiting import wait_for

@@ -15,7 +15,7 @@ import pytest
 from hdfs_native import Client
 from playwright.sync_api import Page, expect
 
-from hdfsd.minicluster.site_files import site_xml
+from hdfsd.testing.minicluster.site_files import site_xml
 from tests.support.certificates import authority, issue
 from tests.support.real.browser import layout_problems
 from tests.support.real.commands import HDFSD

@@ -22,8 +22,8 @@ import pytest
 from hypothesis import HealthCheck, Phase, given, note, settings
 from hypothesis import strategies as st
 
-from hdfsd.mount.names import HIDDEN
 from hdfsd.testing import Cluster
+from hdfsd.tools.mount.names import HIDDEN
 from tests.support.real.mounts import mounted
 
 pytestmark = [pytest.mark.soak, pytest.mark.system, pytest.mark.usefixtures("fuse")]

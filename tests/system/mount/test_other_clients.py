@@ -15,11 +15,11 @@ import pytest
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.io.site import configuration_of
-from hdfsd.mount.options import MountOptions
-from hdfsd.mount.remote import Remote
-from hdfsd.mount.rewrite import Rewrite
-from hdfsd.mount.users import Users
 from hdfsd.testing import Cluster
+from hdfsd.tools.mount.options import MountOptions
+from hdfsd.tools.mount.remote import Remote
+from hdfsd.tools.mount.rewrite import Rewrite
+from hdfsd.tools.mount.users import Users
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mounts import mounted, shell
 

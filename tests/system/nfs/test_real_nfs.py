@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.cli.inspect.journal_sources import read_directory
-from hdfsd.quorum.inspect import verify
+from hdfsd.tools.journals.inspect import verify
+from hdfsd.tools.journals.journal_sources import read_directory
 from tests.system.nfs.nfs_site import MOUNT_POINT, NfsSite
 from tests.system.site_writer import Writer, writer_of
 

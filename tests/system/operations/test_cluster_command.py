@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.minicluster.processes import is_listening
+from hdfsd.testing.minicluster.processes import is_listening
 from tests.support.real.commands import output_of
 from tests.support.real.mini_cluster import SMALL, MiniCluster, StartCluster
 from tests.support.real.ports import cluster_ports

@@ -14,8 +14,8 @@ from signal import SIGINT, SIGKILL, SIGSTOP, SIGTERM, Signals
 
 import pytest
 
-from hdfsd.minicluster.processes import ProcessId
 from hdfsd.testing import Cluster, ClusterError
+from hdfsd.testing.minicluster.processes import ProcessId
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.deployments import defined
 from tests.support.real.listeners import family_of

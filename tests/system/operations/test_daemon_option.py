@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.base.java_options import DAEMONS
-from hdfsd.minicluster.processes import ProcessId, is_listening
+from hdfsd.base.java.java_options import DAEMONS
+from hdfsd.testing.minicluster.processes import ProcessId, is_listening
 from tests.support.real.commands import run_hdfsd
 from tests.support.real.ports import cluster_ports
 from tests.support.real.processes import Processes

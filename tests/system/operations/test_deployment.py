@@ -25,7 +25,7 @@ NAMES = ("node1", "node2", "node3", "node4", "node5")
 INSTALL_CHECKOUT = f"""
 ln -s {sys.prefix} /usr/lib/hdfsd
 cp {ROOT}/packaging/debian/hdfsd /usr/bin
-cp -r {ROOT}/src/hdfsd/deploy/share/hdfsd* /lib/systemd/system
+cp -r {ROOT}/src/hdfsd/tools/deploy/share/hdfsd* /lib/systemd/system
 {ROOT}/packaging/debian/postinst configure
 """
 """The effect of the package, with this environment in place of the one that takes long to build."""

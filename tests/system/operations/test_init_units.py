@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.cli import init
-from hdfsd.cli.inspect import doctor
+from hdfsd.tools.deploy.commands import init
+from hdfsd.tools.doctor.commands import doctor
 from tests.support.real.commands import IGNORE_SPACE
 
 pytestmark = pytest.mark.system

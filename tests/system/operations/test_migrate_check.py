@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 
-from hdfsd.editlog import codec, segment
-from hdfsd.editlog.ops import SetPermissionsOp, SetReplicationOp
+from hdfsd.journal.editlog import codec, segment
+from hdfsd.journal.editlog.ops import SetPermissionsOp, SetReplicationOp
 from tests.interop.hadoop import GOLDEN, write_conf
 from tests.interop.image_trees import loaded
 from tests.support.archives import unpack

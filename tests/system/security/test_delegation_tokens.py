@@ -12,8 +12,8 @@ import pytest
 
 from hdfsd.fsspec import HdfsdFileSystem
 from hdfsd.io.security.held_tokens import read_token_file
-from hdfsd.security.tokens.encoding import from_url_string, to_url_string
-from hdfsd.security.tokens.token_files import token_file
+from hdfsd.protocol.security.tokens.encoding import from_url_string, to_url_string
+from hdfsd.protocol.security.tokens.token_files import token_file
 from hdfsd.testing import Cluster
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.deployments import SingleSite

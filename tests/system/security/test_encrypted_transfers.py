@@ -8,14 +8,14 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.protection.security import FALLBACK_KEY
-from hdfsd.config.replicas.data_port import (
+from hdfsd.base.config.protection.security import FALLBACK_KEY
+from hdfsd.base.config.replicas.data_port import (
     AES_SUITE,
     ENCRYPT_KEY,
     PROTECTION_KEY,
     SUITES_KEY,
 )
-from hdfsd.minicluster.realm import Realm
+from hdfsd.testing.minicluster.realm import Realm
 from tests.support.real.commands import run_hdfsd
 from tests.support.real.deployments import defined
 from tests.support.real.gateway import USER, Gateway, ask

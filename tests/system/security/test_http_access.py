@@ -16,11 +16,11 @@ from urllib.parse import urlsplit
 
 import pytest
 
+from hdfsd.daemons.web.httpfs.operations import OPERATIONS as GATEWAY_OPERATIONS
+from hdfsd.daemons.web.server.access_rules import RULES, Access
+from hdfsd.daemons.web.webhdfs.operations import NAMES
 from hdfsd.io.http.negotiation import Negotiation
-from hdfsd.security.tokens.encoding import from_url_string, to_url_string
-from hdfsd.web.httpfs.operations import OPERATIONS as GATEWAY_OPERATIONS
-from hdfsd.web.server.access_rules import RULES, Access
-from hdfsd.web.webhdfs.operations import NAMES
+from hdfsd.protocol.security.tokens.encoding import from_url_string, to_url_string
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.kdc import login_as
 from tests.support.real.mini_cluster import SMALL, MiniCluster, StartCluster

@@ -10,19 +10,19 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.http.http_authentication import HttpAuthentication
+from hdfsd.base.config.web_addresses import WebServer
 from hdfsd.base.errors import ConfigError, ConnectFailed, OutcomeUnknown
 from hdfsd.base.ids import Address
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.http.http_authentication import HttpAuthentication
-from hdfsd.config.web_addresses import WebServer
+from hdfsd.base.ports.http import Handler, HttpRequest, HttpResponse
 from hdfsd.daemons.http_guard import http_guard
-from hdfsd.editlog import ops
 from hdfsd.io.http.server_and_client import RealHttpClient, RealHttpServer
-from hdfsd.minicluster.realm import Realm
-from hdfsd.namespace.edit_paths import mismatch
-from hdfsd.ports.http import Handler, HttpRequest, HttpResponse
-from hdfsd.security.signed_cookie import CookieSigner
-from hdfsd.security.spnego import negotiate_header, negotiate_token
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.namespace.edit_paths import mismatch
+from hdfsd.protocol.security.signed_cookie import CookieSigner
+from hdfsd.protocol.security.spnego import negotiate_header, negotiate_token
+from hdfsd.testing.minicluster.realm import Realm
 from tests.support.real.kdc import login_as
 
 pytestmark = pytest.mark.system

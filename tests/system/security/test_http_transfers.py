@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
-from hdfsd.minicluster.realm import Realm
+from hdfsd.testing.minicluster.realm import Realm
 from tests.conftest import missing
 from tests.support.real import browser
 from tests.support.real.deployments import SingleSite

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.security.kerberos.causes import Cause
+from hdfsd.protocol.security.kerberos.causes import Cause
 from tests.support.real.commands import HDFSD, IGNORE_SPACE, output_of, run_hdfsd
 from tests.support.real.mini_cluster import SMALL, MiniCluster, StartCluster
 from tests.support.waiting import wait_for

@@ -12,15 +12,15 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.protection.key_provider import KeyProviderSettings
+from hdfsd.base.config.protection.key_provider import KeyProviderSettings
 from hdfsd.io.http.server_and_client import RealHttpClient
 from hdfsd.io.security.held_tokens import read_token_file
 from hdfsd.io.security.kms_login import own_key_provider
 from hdfsd.io.security.web_tls import ClientTls
 from hdfsd.io.site import read_configuration
-from hdfsd.minicluster.realm import Realm
-from hdfsd.minicluster.site_files import site_xml
-from hdfsd.security.tokens.encoding import from_url_string, to_url_string
+from hdfsd.protocol.security.tokens.encoding import from_url_string, to_url_string
+from hdfsd.testing.minicluster.realm import Realm
+from hdfsd.testing.minicluster.site_files import site_xml
 from tests.support.certificates import authority, issue
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.deployments import SingleSite

@@ -14,16 +14,16 @@ from pathlib import Path
 import ldap3
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import AuthorizationFailed, ConfigError
-from hdfsd.config.configuration import Configuration
+from hdfsd.base.ports.groups import UNKNOWN_GROUPS, Groups
+from hdfsd.daemons.web.kms.acls import Acls, Right
 from hdfsd.io import resolver
 from hdfsd.io.security.group_mapping import cached_groups, uncached_groups
 from hdfsd.io.security.ldap import SearchTooLong
-from hdfsd.ports.groups import UNKNOWN_GROUPS, Groups
-from hdfsd.rpc.access.service_policy import AccessList, service_rules
-from hdfsd.rpc.caller import Caller
-from hdfsd.web.kms.acls import Acls, Right
-from hdfsd.wire.services import CLIENT_PROTOCOL, QJOURNAL_PROTOCOL
+from hdfsd.protocol.rpc.access.service_policy import AccessList, service_rules
+from hdfsd.protocol.rpc.caller import Caller
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, QJOURNAL_PROTOCOL
 from tests.support.certificates import authority
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.directory import (

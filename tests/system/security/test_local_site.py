@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.minicluster.site_files import site_xml
+from hdfsd.testing.minicluster.site_files import site_xml
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.listeners import listeners
 from tests.system.machines import Machines

@@ -7,10 +7,10 @@ from contextlib import closing
 
 import pytest
 
+from hdfsd.base.config.keys import KEYS
 from hdfsd.base.ids import Address
-from hdfsd.config.keys import KEYS
-from hdfsd.minicluster.site_files import site_xml
-from hdfsd.web.server.access_rules import RULES
+from hdfsd.daemons.web.server.access_rules import RULES
+from hdfsd.testing.minicluster.site_files import site_xml
 from tests.support.real.mini_cluster import SMALL, MiniCluster, StartCluster
 from tests.support.real.ports import HOST, free_ports
 

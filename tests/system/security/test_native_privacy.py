@@ -12,26 +12,26 @@ from unittest.mock import patch
 import pytest
 import uvloop
 
+from hdfsd.base.config.protection.security import Protection
 from hdfsd.base.errors import SaslFailed
 from hdfsd.base.ids import Address
-from hdfsd.config.protection.security import Protection
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.security.gssapi import Context
-from hdfsd.minicluster.realm import NAME, Realm
-from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.client_connection import ClientConnection
-from hdfsd.rpc.outbox import Outbox
-from hdfsd.rpc.sasl_frames import SaslFrames
-from hdfsd.rpc.served_connection import ServedConnection
-from hdfsd.security.mechanisms.gssapi import GssapiClient, GssapiServer, NativeLayer
-from hdfsd.security.sasl import SaslMessage
-from hdfsd.wire.framing import frame
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.rpc.calling.client_connection import ClientConnection
+from hdfsd.protocol.rpc.outbox import Outbox
+from hdfsd.protocol.rpc.sasl_frames import SaslFrames
+from hdfsd.protocol.rpc.served_connection import ServedConnection
+from hdfsd.protocol.security.mechanisms.gssapi import GssapiClient, GssapiServer, NativeLayer
+from hdfsd.protocol.security.sasl import SaslMessage
+from hdfsd.protocol.wire.framing import frame
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
+from hdfsd.testing.minicluster.realm import NAME, Realm
 from tests.support.real.kdc import login_as
 from tests.support.restated_checks import require_agreement
-from tests.unit.rpc.test_runs_sent_elsewhere import with_a_file
+from tests.unit.protocol.rpc.test_runs_sent_elsewhere import with_a_file
 
 pytestmark = [pytest.mark.system, pytest.mark.usefixtures("extension")]
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.web.server.access_rules import RULES, Access
+from hdfsd.daemons.web.server.access_rules import RULES, Access
 from tests.support.real.mini_cluster import SMALL, MiniCluster, StartCluster
 from tests.support.real.ports import free_ports
 from tests.system.security.test_http_access import Web

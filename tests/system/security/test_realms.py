@@ -13,12 +13,12 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.protection.security import Keytab, SecuritySettings
 from hdfsd.base.ids import Address
-from hdfsd.config.protection.security import Keytab, SecuritySettings
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.security.login import RealLogin
-from hdfsd.minicluster.realm import KDC_CONF, KRB5_CONF, NAME, program
-from hdfsd.minicluster.secure_site import NAME_RULES
+from hdfsd.testing.minicluster.realm import KDC_CONF, KRB5_CONF, NAME, program
+from hdfsd.testing.minicluster.secure_site import NAME_RULES
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.kms import Kms
 from tests.support.real.mini_cluster import SMALL, MiniCluster, StartCluster

@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 from google.protobuf.descriptor import FieldDescriptor
 
+from hdfsd.base.config.protection.security import Protection, Role
 from hdfsd.base.errors import (
     AccessControl,
     AuthorizationFailed,
@@ -22,11 +23,10 @@ from hdfsd.base.errors import (
     RemoteFault,
     Unsupported,
 )
-from hdfsd.config.protection.security import Protection, Role
-from hdfsd.rpc.client import RpcClient
-from hdfsd.wire import services
-from hdfsd.wire.messages import Message
-from hdfsd.wire.services import PROTOCOLS, Method
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire import services
+from hdfsd.protocol.wire.messages import Message
+from hdfsd.protocol.wire.services import PROTOCOLS, Method
 from tests.support.real.kdc import login_as
 from tests.support.real.mini_cluster import SMALL, MiniCluster, StartCluster
 from tests.support.real.rpc_calls import CALL_MS, rpc_client

@@ -11,6 +11,8 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection.security import Protection, Role, SecuritySettings
 from hdfsd.base.errors import (
     AccessControl,
     AuthorizationFailed,
@@ -21,24 +23,22 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection.security import Protection, Role, SecuritySettings
 from hdfsd.io.clock import RealClock
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.security.login import RealLogin
 from hdfsd.io.site import impersonation_rules
-from hdfsd.minicluster.realm import Realm
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.call import Call
-from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.frames import SASL_OPENING
-from hdfsd.rpc.policy import CallPolicy, Stages
-from hdfsd.rpc.server import RpcServer
-from hdfsd.security.sasl import TokenOwner
-from hdfsd.wire.framing import LENGTH
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.rpc.call import Call
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.rpc.frames import SASL_OPENING
+from hdfsd.protocol.rpc.policy import CallPolicy, Stages
+from hdfsd.protocol.rpc.server import RpcServer
+from hdfsd.protocol.security.sasl import TokenOwner
+from hdfsd.protocol.wire.framing import LENGTH
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
+from hdfsd.testing.minicluster.realm import Realm
 from tests.support.real.kdc import login_as
 from tests.support.waiting import PATIENCE_S
 

@@ -16,9 +16,9 @@ from urllib.parse import urlsplit
 import pytest
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.minicluster import cluster as local_cluster
-from hdfsd.minicluster import realm
 from hdfsd.testing import Cluster, ClusterError
+from hdfsd.testing.minicluster import cluster as local_cluster
+from hdfsd.testing.minicluster import realm
 from tests.support.real.commands import HDFSD, output_of, run_hdfsd
 from tests.support.real.mini_cluster import PATIENT
 from tests.support.real.ports import free_ports

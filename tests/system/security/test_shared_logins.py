@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.settings.shared_logins import OF_KMS
-from hdfsd.minicluster.realm import Realm
+from hdfsd.base.config.settings.shared_logins import OF_KMS
+from hdfsd.testing.minicluster.realm import Realm
 from tests.support.real.kms import Kms, kerberos_site
 from tests.support.real.ports import HOST, free_ports
 from tests.support.real.probes import ask_readiness

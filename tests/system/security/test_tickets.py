@@ -14,13 +14,13 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection.security import Keytab, Role
 from hdfsd.base.errors import ConnectFailed, KerberosFailed
 from hdfsd.base.last_good import Health
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection.security import Keytab, Role
 from hdfsd.io.security import kept_tickets, tickets
 from hdfsd.io.security.login import RealLogin
-from hdfsd.minicluster.realm import NAME, Realm, program
+from hdfsd.testing.minicluster.realm import NAME, Realm, program
 from tests.support.real.kdc import login_as
 from tests.support.real.processes import Processes
 from tests.support.real.unreliable_port import UnreliablePort

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.http.web_logins import PasswordLogin
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.http.web_logins import PasswordLogin
 from hdfsd.io.security.ldap_users import LdapPasswords
 from tests.support.real.directory import ODD, PEOPLE, Directory, password_of
 from tests.support.real.gateway import CLUSTER_KEYS, Gateway

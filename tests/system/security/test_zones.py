@@ -16,9 +16,9 @@ from urllib.request import urlopen
 
 import pytest
 
-from hdfsd.security.encryption import keystream
+from hdfsd.protocol.security.encryption import keystream
+from hdfsd.protocol.wire.messages import hdfs
 from hdfsd.testing.errors import ClusterError
-from hdfsd.wire.messages import hdfs
 from tests.support.real.gateway import CLUSTER_KEYS, Gateway, ask
 from tests.support.real.kms import OPEN_KEYS, Kms
 from tests.support.real.mini_cluster import SMALL, MiniCluster, StartCluster

@@ -15,24 +15,29 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection.znode_owners import ZnodeOwners
+from hdfsd.base.config.settings.failover import FailoverSettings
+from hdfsd.base.config.settings.shared_logins import OF_KMS
 from hdfsd.base.errors import ConfigError, ConnectFailed, StorageError
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection.znode_owners import ZnodeOwners
-from hdfsd.config.settings.failover import FailoverSettings
-from hdfsd.config.settings.shared_logins import OF_KMS
+from hdfsd.base.ports.coordination import Coordination, SessionState
+from hdfsd.base.ports.znode_acl import parse_acl
+from hdfsd.base.ports.znodes import Create, Znodes
 from hdfsd.daemons import failover
+from hdfsd.daemons.lock_choice import coordination_of
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.io.locks.choose import coordination_of
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.zookeeper.closing import acl_at
 from hdfsd.io.zookeeper.connection import ConnectionHandler
 from hdfsd.io.zookeeper.sasl import SaslConnection, ZooKeeperLogin
-from hdfsd.minicluster.realm import NAME, Realm
-from hdfsd.ports.coordination import Coordination, SessionState
-from hdfsd.ports.znode_acl import parse_acl
-from hdfsd.ports.znodes import Create, Znodes
-from hdfsd.security.tokens.znode_formats import CookieSecrets, write_secrets
-from hdfsd.security.zookeeper_login import DIGEST_MODULE, JAAS_PROPERTY, KERBEROS_MODULE, Password
+from hdfsd.protocol.security.tokens.znode_formats import CookieSecrets, write_secrets
+from hdfsd.protocol.security.zookeeper_login import (
+    DIGEST_MODULE,
+    JAAS_PROPERTY,
+    KERBEROS_MODULE,
+    Password,
+)
+from hdfsd.testing.minicluster.realm import NAME, Realm
 from tests.support.certificates import authority, issue
 from tests.support.real.kdc import login_as
 from tests.support.real.kms import Kms, kerberos_site

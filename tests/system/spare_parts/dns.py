@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 
-from hdfsd.minicluster.layout import NAMESERVICE
+from hdfsd.testing.minicluster.layout import NAMESERVICE
 from tests.support.real.commands import HDFSD, output_of
 from tests.support.real.deployments import defined
 from tests.support.real.mini_cluster import SMALL

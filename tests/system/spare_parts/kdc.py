@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 
-from hdfsd.config.protection.security import KRB5_CONF_KEY, Role
-from hdfsd.minicluster.processes import is_listening
-from hdfsd.minicluster.realm import NAME, Realm
-from hdfsd.wire.messages import namenode
-from hdfsd.wire.services import NAMENODE_PROTOCOL
+from hdfsd.base.config.protection.security import KRB5_CONF_KEY, Role
+from hdfsd.protocol.wire.messages import namenode
+from hdfsd.protocol.wire.services import NAMENODE_PROTOCOL
+from hdfsd.testing.minicluster.processes import is_listening
+from hdfsd.testing.minicluster.realm import NAME, Realm
 from tests.support.real.mini_cluster import SMALL
 from tests.support.real.rpc_calls import call, state_at
 from tests.support.real.unreliable_port import UnreliablePort

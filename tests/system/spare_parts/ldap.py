@@ -7,8 +7,8 @@ from itertools import count
 import pytest
 
 from hdfsd.base.errors import HdfsdError, RetriableError
-from hdfsd.wire.messages import client_namenode, get_user_mappings
-from hdfsd.wire.services import CLIENT_PROTOCOL, GET_USER_MAPPINGS_PROTOCOL
+from hdfsd.protocol.wire.messages import client_namenode, get_user_mappings
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, GET_USER_MAPPINGS_PROTOCOL
 from tests.support.real.directory import running_directory
 from tests.support.real.mini_cluster import SMALL
 from tests.support.real.rpc_calls import call

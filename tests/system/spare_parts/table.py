@@ -20,8 +20,8 @@ from typing import Any, ClassVar
 
 import pytest
 
-from hdfsd.wire.messages import namenode
-from hdfsd.wire.services import NAMENODE_PROTOCOL
+from hdfsd.protocol.wire.messages import namenode
+from hdfsd.protocol.wire.services import NAMENODE_PROTOCOL
 from tests.support.real.mini_cluster import PATIENT, MiniCluster, clusters
 from tests.support.real.rpc_calls import call
 from tests.support.waiting import wait_for

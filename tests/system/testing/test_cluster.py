@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.minicluster.cluster import load, why_not_writable
 from hdfsd.testing import Cluster, ClusterError
+from hdfsd.testing.minicluster.cluster import load, why_not_writable
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mini_cluster import PATIENT
 from tests.support.waiting import wait_for

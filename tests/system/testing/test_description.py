@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.injection.records import CLIENT_SETTINGS
+from hdfsd.testing.injection.records import CLIENT_SETTINGS
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.deployments import defined
 from tests.support.real.mini_cluster import PATIENT, SMALL

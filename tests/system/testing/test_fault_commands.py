@@ -8,8 +8,8 @@ from pathlib import PurePosixPath
 import pytest
 
 from hdfsd.cli.cluster_faults import SUBCOMMANDS
-from hdfsd.injection.records import Kind
 from hdfsd.testing import Cluster
+from hdfsd.testing.injection.records import Kind
 from tests.support.real.commands import output_of, run_hdfsd
 
 pytestmark = pytest.mark.system

@@ -16,9 +16,9 @@ from hdfs_native import Client, WriteOptions
 
 from hdfsd.base.errors import OutcomeUnknown
 from hdfsd.base.ids import Address
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 from hdfsd.testing import Cluster, ClusterError, ClusterTimeout, Daemon
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
 from tests.support.real.mini_cluster import FINDS_FROZEN
 from tests.support.real.probes import bean_at
 from tests.support.real.rpc_calls import call

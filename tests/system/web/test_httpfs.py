@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.fs.filesystems import FileSystems
+from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.io.site import read_configuration
 from tests.interop.our_shell import OurShell
 from tests.interop.shell_schemes import VIEWFS, WEBHDFS, transcript_at

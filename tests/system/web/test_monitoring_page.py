@@ -2,7 +2,7 @@
 rules and the Grafana dashboard name, and `hdfsd doctor` says what is wrong with it.
 
 Those of a SecondaryNameNode, which an HA cluster doesn't have, are checked in test_secondary.py,
-and those of HttpFS in tests/unit/web/httpfs/test_gateway.py.
+and those of HttpFS in tests/unit/daemons/web/httpfs/test_gateway.py.
 """
 
 from __future__ import annotations

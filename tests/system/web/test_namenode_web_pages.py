@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from playwright.sync_api import Locator, Page, Route, expect
 
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.support.real.browser import layout_problems
 from tests.support.real.mini_cluster import MiniCluster, StartCluster
 from tests.support.waiting import wait_for

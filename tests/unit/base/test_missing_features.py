@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.missing_features import FEATURES, is_missing, refusal
-from hdfsd.web.webhdfs.operations import NAMES
-from hdfsd.wire.packets import Op
-from hdfsd.wire.services import PROTOCOLS
+from hdfsd.daemons.web.webhdfs.operations import NAMES
+from hdfsd.protocol.wire.packets import Op
+from hdfsd.protocol.wire.services import PROTOCOLS
 
 
 def test_every_listed_call_exists() -> None:

@@ -9,8 +9,8 @@ import pytest
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
 from hdfsd.cli.getconf import main
-from hdfsd.minicluster.site_files import site_xml
-from hdfsd.storage.journal_members import Membership
+from hdfsd.journal.rules.members import Membership
+from hdfsd.testing.minicluster.site_files import site_xml
 
 HA = {
     "dfs.nameservices": "ns",
@@ -33,7 +33,7 @@ SINGLE = {"fs.defaultFS": "hdfs://h1"}
 
 @pytest.fixture(autouse=True)
 def no_journalnode_answers(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hdfsd.cli.inspect.journal_members.stored_members", lambda *_: None)
+    monkeypatch.setattr("hdfsd.tools.journals.journal_members.stored_members", lambda *_: None)
 
 
 def asked(directory: Path, site: dict[str, str], *words: str) -> int:
@@ -132,7 +132,7 @@ def test_the_journalnodes_are_the_stored_members(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     record = Membership((Address("j4", 1),), version=3)
-    monkeypatch.setattr("hdfsd.cli.inspect.journal_members.stored_members", lambda *_: record)
+    monkeypatch.setattr("hdfsd.tools.journals.journal_members.stored_members", lambda *_: record)
     assert asked(tmp_path, HA, "-journalNodes") == 0
     out, err = capsys.readouterr()
     assert out == "j4\n"

@@ -14,7 +14,7 @@ import pytest
 from hdfsd import __version__
 from hdfsd.base.command_syntax import Syntax
 from hdfsd.base.errors import ConfigError, InvariantBroken
-from hdfsd.base.java_options import DAEMONS
+from hdfsd.base.java.java_options import DAEMONS
 from hdfsd.cli import main as cli
 from hdfsd.cli.main import COMMANDS, main
 

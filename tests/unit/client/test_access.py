@@ -9,9 +9,9 @@ from itertools import combinations
 
 from hdfsd.client.access import Access, first_mode
 from hdfsd.client.acl_texts import ACCESS, AclEntry, acl_entry, parse_acl_spec
-from hdfsd.editlog import ops
-from hdfsd.namespace.checks.permission import READ, WRITE, Principal
-from hdfsd.namespace.state.inode import Permission
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.namespace.checks.permission import READ, WRITE, Principal
+from hdfsd.namenode.namespace.state.tables.inode import Permission
 
 GROUPS = ("old", "new", "named")
 CALLERS = [

@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.base.errors import IOFault
 from hdfsd.client.block_writer import BlockWriter, WritableFile
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.pipeline import PipelineFailed
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.client import ClientSettings
-from hdfsd.wire.messages import Message, client_namenode, hdfs
+from hdfsd.protocol.wire.messages import Message, client_namenode, hdfs
 
 ATTEMPTS_MAX = 10
 

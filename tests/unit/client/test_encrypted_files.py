@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.base.errors import IOFault, RetryStartFile, Unsupported
 from hdfsd.client.encrypted_files import Ciphers
+from hdfsd.client.fs.filesystems import HdfsFileSystem
 from hdfsd.client.new_file import NewFile
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.client import ClientSettings
-from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.wire.messages import Message, client_namenode, hdfs
+from hdfsd.protocol.wire.messages import Message, client_namenode, hdfs
 
 OWN = {"hadoop.security.key.provider.path": "kms://http@own/kms"}
 IGNORING = {"dfs.client.ignore.namenode.default.kms.uri": "true"}

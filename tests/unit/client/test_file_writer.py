@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.client import file_writer
 from hdfsd.client.block_writer import WritableFile
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.client import ClientSettings
-from hdfsd.wire.messages import Message, client_namenode
+from hdfsd.protocol.wire.messages import Message, client_namenode
 
 TIMEOUT_S = 10
 

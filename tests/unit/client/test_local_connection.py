@@ -9,17 +9,17 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.client.block_connection import OutgoingPacket, WriteSetup
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.local_connection import LocalConnection
 from hdfsd.client.pipeline import PipelineFailed, Targets
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.client import ClientSettings
 from hdfsd.datanode.data_port.local_blocks import LocalBlocks
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.transfer.peers import Peers
-from hdfsd.wire.messages import hdfs
-from hdfsd.wire.packets import Stage, packet_header
+from hdfsd.protocol.wire.messages import hdfs
+from hdfsd.protocol.wire.packets import Stage, packet_header
 from tests.unit.datanode.conftest import NAMESPACE, Node
 
 BLOCK_ID = 1073741825

@@ -11,7 +11,7 @@ import pytest
 from hdfsd.base.errors import FileNotFound, IOFault
 from hdfsd.client import lost_and_found
 from hdfsd.client.lost_and_found import LostAndFound
-from hdfsd.wire.messages import Message, acl, client_namenode, hdfs
+from hdfsd.protocol.wire.messages import Message, acl, client_namenode, hdfs
 from tests.support.fakes.small_namenode import POOL
 
 c = client_namenode

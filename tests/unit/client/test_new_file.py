@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hdfsd.client.new_file import FLAGS, RPC_FLAGS, NewFile
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 
 
 def test_flags_are_those_of_the_protocol() -> None:

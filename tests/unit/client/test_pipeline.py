@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.client.pipeline import Targets, failed_node, needs_replacement, refusing_node
-from hdfsd.wire.messages import hdfs
-from hdfsd.wire.packets import Status
+from hdfsd.protocol.wire.messages import hdfs
+from hdfsd.protocol.wire.packets import Status
 
 
 def located(*ports: int) -> hdfs.LocatedBlockProto:

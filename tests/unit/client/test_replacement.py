@@ -17,7 +17,7 @@ from hdfsd.client.acl_texts import parse_acl_spec
 from hdfsd.client.namenode_files import NameNodeFiles
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.replacement import LEFTOVER_MS, Replacement
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.support.fakes.memory_clusters import SUPERUSER, MemoryClusters, memory_clusters
 from tests.unit.client.test_access import admitted
 

@@ -10,7 +10,7 @@ from hdfsd.client.snapshot_diff import (
     report,
     text,
 )
-from hdfsd.wire.messages import hdfs
+from hdfsd.protocol.wire.messages import hdfs
 
 Entry = hdfs.SnapshotDiffReportListingEntryProto
 

@@ -12,7 +12,7 @@ from hdfsd.client.xattr_texts import (
     parse_xattr_name,
     xattr_name,
 )
-from hdfsd.wire.messages import xattr
+from hdfsd.protocol.wire.messages import xattr
 
 
 def test_names() -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hdfsd.base.java_options import DAEMONS
+from hdfsd.base.java.java_options import DAEMONS
 from hdfsd.daemons.command_lines import (
     NAMENODE_COPIES,
     NAMENODE_JOBS,

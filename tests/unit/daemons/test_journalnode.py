@@ -7,17 +7,17 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.journalnode import JournalNodeSettings
 from hdfsd.base.errors import ConfigError, StorageError
 from hdfsd.base.ids import Address
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.journalnode import JournalNodeSettings
 from hdfsd.daemons import journalnode
 from hdfsd.daemons.journalnode import JournalNodeDaemon
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.journal import server
-from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.messages import qjournal
-from hdfsd.wire.services import QJOURNAL_PROTOCOL
+from hdfsd.journal.node import server
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.messages import qjournal
+from hdfsd.protocol.wire.services import QJOURNAL_PROTOCOL
 
 
 def settings(root: Path, **other: str) -> JournalNodeSettings:

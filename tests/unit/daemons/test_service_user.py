@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.cli.inspect.doctor_machine import this_machine
 from hdfsd.cli.main import run
 from hdfsd.daemons import service_user
-from hdfsd.doctor.description import Cluster
-from hdfsd.doctor.machine_rules import directory_of_another_user
 from hdfsd.io.site import read_configuration
+from hdfsd.tools.doctor.commands.doctor_machine import this_machine
+from hdfsd.tools.doctor.description import Cluster
+from hdfsd.tools.doctor.rules.machine_rules import directory_of_another_user
 
 OTHER = {service_user.KEY: "daemon"}
 

@@ -11,9 +11,9 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.replicas.volumes import MemorySettings
+from hdfsd.base.config.settings.datanode import TransferSettings
 from hdfsd.base.ids import Address, Block, BlockId, GenStamp, NamespaceInfo, StorageInfo
-from hdfsd.config.replicas.volumes import MemorySettings
-from hdfsd.config.settings.datanode import TransferSettings
 from hdfsd.datanode.data_port.xceiver import XceiverServer
 from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.namenodes.messages import extended_block_message
@@ -25,10 +25,18 @@ from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.open_replicas import OpenReplica
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.io.files.disk import RealDisk
-from hdfsd.security.tokens.block_keys import DataNodeKeys
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import Op, Stage, Status, delimited, operation, packet_header, scan_packet
+from hdfsd.protocol.security.tokens.block_keys import DataNodeKeys
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.messages import data_transfer, hdfs
+from hdfsd.protocol.wire.packets import (
+    Op,
+    Stage,
+    Status,
+    delimited,
+    operation,
+    packet_header,
+    scan_packet,
+)
 from tests.support.sizes import SetSizes
 
 NAMESPACE = NamespaceInfo(StorageInfo(-67, 42, 1_700_000_000_000, "CID-1"), "BP-1-127.0.0.1-1")

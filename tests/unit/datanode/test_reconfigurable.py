@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any, cast
 
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.replicas.data_port import LimitSettings
-from hdfsd.config.replicas.volumes import DiskBalancerSettings
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.replicas.data_port import LimitSettings
+from hdfsd.base.config.replicas.volumes import DiskBalancerSettings
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer
 from hdfsd.datanode.reconfigurable import reconfigurable
 from hdfsd.datanode.transfer.limits import Limits

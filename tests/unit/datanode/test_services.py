@@ -9,6 +9,8 @@ from typing import Any, cast
 
 import pytest
 
+from hdfsd.base.config.protection.block_tokens import BlockTokenSettings
+from hdfsd.base.config.protection.security import SecuritySettings
 from hdfsd.base.errors import (
     AccessControl,
     InvalidToken,
@@ -19,8 +21,6 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
-from hdfsd.config.protection.block_tokens import BlockTokenSettings
-from hdfsd.config.protection.security import SecuritySettings
 from hdfsd.datanode.admin_commands import Orders
 from hdfsd.datanode.administrators import Administrators
 from hdfsd.datanode.namenodes import messages
@@ -29,13 +29,13 @@ from hdfsd.io.clock import RealClock
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
 from hdfsd.io.security.login import login_of
-from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.policy import Stages
-from hdfsd.rpc.server import RpcServer
-from hdfsd.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.wire.messages import client_datanode, hdfs_server, inter_datanode
-from hdfsd.wire.services import CLIENT_DATANODE_PROTOCOL, INTER_DATANODE_PROTOCOL
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.rpc.policy import Stages
+from hdfsd.protocol.rpc.server import RpcServer
+from hdfsd.protocol.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.wire.messages import client_datanode, hdfs_server, inter_datanode
+from hdfsd.protocol.wire.services import CLIENT_DATANODE_PROTOCOL, INTER_DATANODE_PROTOCOL
 
 POOL = "BP-1-127.0.0.1-1"
 

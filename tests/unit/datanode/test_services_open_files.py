@@ -7,18 +7,18 @@ from typing import Any, cast
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.base.errors import ConnectFailed, IOFault
 from hdfsd.base.ids import Address
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_reader import read_file
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.client import ClientSettings
 from hdfsd.datanode.namenodes.messages import extended_block_message
 from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.services import ClientDatanodeService
 from hdfsd.io.clock import RealClock
-from hdfsd.rpc.server import Call
-from hdfsd.wire.messages import Message, hdfs
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.wire.messages import Message, hdfs
 
 DATA = random.Random(6).randbytes(1500)
 POOL = "BP-1-127.0.0.1-1"

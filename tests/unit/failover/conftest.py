@@ -11,6 +11,8 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.failover import FailoverSettings
 from hdfsd.base.errors import (
     ConnectFailed,
     DeadlineExceeded,
@@ -20,16 +22,14 @@ from hdfsd.base.errors import (
     OutcomeUnknown,
 )
 from hdfsd.base.ids import Address
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.failover import FailoverSettings
+from hdfsd.base.ports.coordination import Breadcrumb, ElectionLost, LockView, SessionState
+from hdfsd.base.ports.shell import ShellResult
+from hdfsd.base.ports.ssh import SshTarget
 from hdfsd.failover.calls import RequestSource, ServiceStatus
 from hdfsd.failover.controller import FailoverController
 from hdfsd.failover.policy import ServiceState
-from hdfsd.ports.coordination import Breadcrumb, ElectionLost, LockView, SessionState
-from hdfsd.ports.shell import ShellResult
-from hdfsd.ports.ssh import SshTarget
-from hdfsd.wire.extension_ids import CATCH_UP
-from hdfsd.wire.status_texts import IN_SAFE_MODE
+from hdfsd.protocol.wire.extension_ids import CATCH_UP
+from hdfsd.protocol.wire.status_texts import IN_SAFE_MODE
 
 ZKFC_PORT = 8019
 

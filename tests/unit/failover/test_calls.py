@@ -14,9 +14,13 @@ from hdfsd.failover.policy import ServiceState
 from hdfsd.io.clock import RealClock
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
-from hdfsd.rpc.server import Call, RpcServer
-from hdfsd.wire.messages import generic_refresh, ha_service, zkfc
-from hdfsd.wire.services import GENERIC_REFRESH_PROTOCOL, HA_SERVICE_PROTOCOL, ZKFC_PROTOCOL
+from hdfsd.protocol.rpc.server import Call, RpcServer
+from hdfsd.protocol.wire.messages import generic_refresh, ha_service, zkfc
+from hdfsd.protocol.wire.services import (
+    GENERIC_REFRESH_PROTOCOL,
+    HA_SERVICE_PROTOCOL,
+    ZKFC_PROTOCOL,
+)
 
 
 class Recorder:

@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import ConnectFailed, RemoteFault, StorageError
+from hdfsd.base.ports.coordination import SessionState
 from hdfsd.failover.candidate import Candidate, ElectionFailed
 from hdfsd.failover.elector import ElectionState
-from hdfsd.ports.coordination import SessionState
 
 World = Any
 

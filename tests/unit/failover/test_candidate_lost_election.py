@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.ports.coordination import Breadcrumb
+from hdfsd.base.ports.shell import ShellResult
 from hdfsd.failover.elector import ElectionState
 from hdfsd.failover.policy import ServiceState
 from hdfsd.failover.target import LOST_BREADCRUMB, encode
-from hdfsd.ports.coordination import Breadcrumb
-from hdfsd.ports.shell import ShellResult
 
 World = Any
 SHARED_DIRECTORY = {"dfs.namenode.shared.edits.dir": "file:///shared"}

@@ -16,14 +16,14 @@ from hdfsd.base.errors import (
     ServiceFailed,
     StorageError,
 )
+from hdfsd.base.ports.coordination import Breadcrumb
+from hdfsd.base.ports.shell import ShellResult
 from hdfsd.failover.calls import RequestSource
 from hdfsd.failover.candidate import ElectionFailed
 from hdfsd.failover.elector import ElectionState
 from hdfsd.failover.policy import ServiceState
 from hdfsd.failover.target import decode
 from hdfsd.failover.timeline import LOCK_FOUND_FREE
-from hdfsd.ports.coordination import Breadcrumb
-from hdfsd.ports.shell import ShellResult
 
 World = Any
 

@@ -6,6 +6,7 @@ from itertools import product
 
 import pytest
 
+from hdfsd.base.ports.coordination import Breadcrumb
 from hdfsd.failover.elector import (
     COMMANDS,
     SESSION_CHANGES,
@@ -18,7 +19,6 @@ from hdfsd.failover.elector import (
     Elector,
     EventKind,
 )
-from hdfsd.ports.coordination import Breadcrumb
 
 WITHOUT_SESSION = {ElectionState.OUT, ElectionState.RESTING, ElectionState.FAILED}
 CELLS = sorted(product(ElectionState, EventKind), key=lambda cell: (cell[0].name, cell[1].name))

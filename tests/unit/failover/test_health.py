@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.config.settings.failover import HealthSettings
+from hdfsd.base.config.settings.failover import HealthSettings
 from hdfsd.failover.health import RULES, Health, HealthState, NextCheck, Observation
 
 SETTINGS = HealthSettings(

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from hdfsd.base.ports.heartbeat import Beat, Evidence
 from hdfsd.failover.heartbeat import LATE_MS, TICK_MS, HeartbeatState
-from hdfsd.ports.heartbeat import Beat, Evidence
 
 LIMIT_MS = 3000
 CALM = Beat(0, 100, "S")

@@ -7,10 +7,10 @@ from typing import Any
 
 from hdfsd.base.errors import ConnectFailed, CorruptData
 from hdfsd.base.ids import Address
+from hdfsd.base.ports.heartbeat import BEAT_MS, Beat, Evidence
 from hdfsd.failover.health import HealthState
 from hdfsd.failover.heartbeat_watch import RETRY_MS, HeartbeatWatch
 from hdfsd.failover.monitor import HealthMonitor
-from hdfsd.ports.heartbeat import BEAT_MS, Beat, Evidence
 
 World = Any
 ADDRESS = Address("host1", 8020)

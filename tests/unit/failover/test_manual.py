@@ -5,12 +5,12 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import RemoteFault, ServiceFailed
+from hdfsd.base.ports.shell import ShellResult
 from hdfsd.failover.calls import RequestSource
-from hdfsd.failover.fence_methods import parse_methods
-from hdfsd.failover.fencing import Fencer, FencingPlan, FencingPorts
+from hdfsd.failover.fence.fence_methods import parse_methods
+from hdfsd.failover.fence.fencing import Fencer, FencingPlan, FencingPorts
 from hdfsd.failover.manual import FailoverFailed, ManualFailover
 from hdfsd.failover.policy import ServiceState
-from hdfsd.ports.shell import ShellResult
 
 World = Any
 USER = RequestSource.USER

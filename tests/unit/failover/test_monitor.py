@@ -3,8 +3,8 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+from hdfsd.base.config.settings.failover import HealthSettings
 from hdfsd.base.errors import PeerError
-from hdfsd.config.settings.failover import HealthSettings
 from hdfsd.failover.calls import ServiceStatus
 from hdfsd.failover.health import HealthState
 from hdfsd.failover.monitor import HealthMonitor

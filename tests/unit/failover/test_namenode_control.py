@@ -8,10 +8,10 @@ from dataclasses import replace
 import pytest
 
 from hdfsd.base.ids import Address
+from hdfsd.base.ports.coordination import Breadcrumb
+from hdfsd.base.ports.shell import ShellResult
 from hdfsd.failover.policy import ServiceState
 from hdfsd.failover.target import encode
-from hdfsd.ports.coordination import Breadcrumb
-from hdfsd.ports.shell import ShellResult
 from tests.unit.failover.conftest import NameNode, World
 
 OTHER_PORT, OTHER_HOST = Address("host1", 7020), Address("former", 8020)

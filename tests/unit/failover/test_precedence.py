@@ -9,7 +9,7 @@ import pytest
 
 from hdfsd.base.errors import ServiceFailed
 from hdfsd.failover.elector import ElectionState
-from hdfsd.wire.status_texts import BY_COMMAND
+from hdfsd.protocol.wire.status_texts import BY_COMMAND
 from tests.unit.failover.conftest import World, configuration
 
 STARTING = "The reported blocks 0 needs additional 2 blocks"

@@ -12,9 +12,9 @@ from hdfsd.failover.service import (
     ZkfcProtocolService,
     parse_administrators,
 )
-from hdfsd.rpc.caller import Caller
-from hdfsd.wire.extension_ids import EXPLAIN, UNKNOWN_EXTENSION
-from hdfsd.wire.messages import generic_refresh, zkfc
+from hdfsd.protocol.rpc.caller import Caller
+from hdfsd.protocol.wire.extension_ids import EXPLAIN, UNKNOWN_EXTENSION
+from hdfsd.protocol.wire.messages import generic_refresh, zkfc
 
 
 class Controller:

@@ -7,9 +7,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.nameservices import NameNodeAddresses, namenodes
 from hdfsd.base.errors import ConfigError, CorruptData
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import NameNodeAddresses, namenodes
 from hdfsd.failover.target import decode, describe, encode, resolve
 
 RECORDED = bytes.fromhex("0a03 6e7331 1203 6e6e31 1a09 6c6f63616c686f7374 20 e3c902 28 f7c902")

@@ -7,9 +7,9 @@ import random
 import pytest
 
 from hdfsd.base import native
-from hdfsd.fs.filesystems import _status_of
+from hdfsd.client.fs.filesystems import _status_of
 from hdfsd.fsspec import infos
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 
 
 def listing() -> client_namenode.GetListingResponseProto:

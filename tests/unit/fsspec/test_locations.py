@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.configuration import Configuration
 from hdfsd.fsspec.locations import authority_of, options_of, split, table_of
 
 

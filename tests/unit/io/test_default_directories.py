@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.configuration import Configuration
 from hdfsd.io import default_directories
 from hdfsd.io.default_directories import JOURNAL_KEY, NAMES, lasting_defaults, refuse_two_defaults
 from hdfsd.io.site import read_configuration

@@ -6,8 +6,8 @@ import socket
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.configuration import Configuration
 from hdfsd.io.interface_names import host_of_interface
 
 KEY = "dfs.datanode.dns.interface"

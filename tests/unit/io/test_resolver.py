@@ -16,7 +16,7 @@ from hdfsd.base.ids import Address
 from hdfsd.base.ip_literals import is_ip
 from hdfsd.io import renewals, resolver, site
 from hdfsd.io.network import TcpNetwork
-from hdfsd.transfer.hosts import HOSTS
+from hdfsd.protocol.transfer.hosts import HOSTS
 from tests.support.waiting import PATIENCE_S, wait_for
 
 DOWN = socket.gaierror(socket.EAI_AGAIN, "Temporary failure in name resolution")

@@ -9,8 +9,8 @@ import signal
 
 import pytest
 
+from hdfsd.base.ports.shell import OUTPUT_BYTES_MAX, ShellResult
 from hdfsd.io.shell import RealShell
-from hdfsd.ports.shell import OUTPUT_BYTES_MAX, ShellResult
 
 
 def run(command: str, deadline_ms: int = 20_000, **environment: str) -> ShellResult:

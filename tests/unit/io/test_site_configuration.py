@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.io.java_properties import java_properties
 from hdfsd.io.site import configuration_of, generic_options, read_configuration
 from tests.support.site_files import (

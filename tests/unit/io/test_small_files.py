@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.cli.common.moving_tools import local_text
-from hdfsd.io.host_files import read_host_lists
+from hdfsd.daemons.namenode.host_files import read_host_lists
 from hdfsd.io.security.credentials import resolved
 from hdfsd.io.site import read_configuration
 from hdfsd.io.small_files import BYTES_MAX, read_small
+from hdfsd.tools.balancing.commands.moving_tools import local_text
 
 READERS: dict[str, Callable[[str], object]] = {
     "site file": lambda path: read_configuration(files=[path]),

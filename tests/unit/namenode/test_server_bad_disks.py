@@ -9,9 +9,9 @@ from fnmatch import fnmatch
 import pytest
 
 from hdfsd.namenode.storage.damage import Damage
-from hdfsd.sim.ports.file_pages import File
-from hdfsd.sim.ports.world import Process
-from hdfsd.sim.workload import first_write
+from simulator.ports.file_pages import File
+from simulator.ports.world import Process
+from simulator.workload import first_write
 from tests.support.fakes.small_cluster import SmallCluster
 
 QUIET = {

@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Address
-from hdfsd.rpc.client import RpcClient
-from hdfsd.sim.ports.world import Process
-from hdfsd.wire.messages import acl
-from hdfsd.wire.messages import client_namenode as c
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.messages import acl
+from hdfsd.protocol.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
+from simulator.ports.world import Process
 from tests.support.fakes.single_namenode import SingleNameNode
 from tests.support.fakes.small_namenode import CLIENT
 

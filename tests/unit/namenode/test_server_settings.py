@@ -10,8 +10,8 @@ import pytest
 
 from hdfsd.base.ids import Block, BlockId, GenStamp
 from hdfsd.namenode.edits.local_edits import EditsLost
-from hdfsd.sim.ports.world import Process
-from hdfsd.wire.messages import client_namenode, datanode
+from hdfsd.protocol.wire.messages import client_namenode, datanode
+from simulator.ports.world import Process
 from tests.support.datanodes import registration
 from tests.support.fakes.single_namenode import SingleNameNode
 from tests.support.fakes.small_namenode import LivingNameNode, call, mkdirs, on_virtual_time

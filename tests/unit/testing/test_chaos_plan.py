@@ -8,8 +8,8 @@ from random import Random
 import pytest
 
 from hdfsd.base.errors import ConfigError
-from hdfsd.injection.records import INJECTED, Kind
 from hdfsd.testing.chaos_plan import VISIBLE, Step, steps, targets_by_kind
+from hdfsd.testing.injection.records import INJECTED, Kind
 
 SMALL = {"namenode": ["nn1", "nn2"], "zkfc": ["zkfc1"], "journalnode": ["jn1"], "datanode": ["dn1"]}
 USUAL = SMALL | {"journalnode": ["jn1", "jn2", "jn3"], "datanode": ["dn1", "dn2", "dn3"]}

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 
 from hdfsd.base.command_syntax import Syntax
 from hdfsd.cli.admin import cacheadmin_directives, cacheadmin_pools
-from hdfsd.cli.common.admin_helper import WordsCommand, run_tool
+from hdfsd.tools.console.admin_helper import WordsCommand, run_tool
 
 COMMANDS: Mapping[str, WordsCommand] = {
     "-addDirective": cacheadmin_directives.add_directive,

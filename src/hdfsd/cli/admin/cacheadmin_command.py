@@ -10,12 +10,12 @@ from hdfsd.base.command_parser import CommandLine
 from hdfsd.base.command_syntax import Argument, Option, Syntax
 from hdfsd.base.errors import HadoopIllegalArgument, HdfsdError, RemoteFault
 from hdfsd.base.java.formats import LONG_MAX, duration_of
-from hdfsd.cli.common.admin_helper import FAILED, MISUSED, REFUSED, WordsCommand
-from hdfsd.cli.common.daemon_calls import must_be_hdfs
-from hdfsd.cli.common.paths_and_commands import absolute, message_of
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
-from hdfsd.wire.integers import uint32
-from hdfsd.wire.messages import Message
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.protocol.wire.integers import uint32
+from hdfsd.protocol.wire.messages import Message
+from hdfsd.tools.console.admin_helper import FAILED, MISUSED, REFUSED, WordsCommand
+from hdfsd.tools.console.daemon_calls import must_be_hdfs
+from hdfsd.tools.console.paths_and_commands import absolute, message_of
 
 UNLIMITED = LONG_MAX
 """The limit of a pool that has none (CachePoolInfo.LIMIT_UNLIMITED)."""

@@ -27,12 +27,12 @@ from hdfsd.cli.admin.cacheadmin_command import (
     replication_of,
     time_of,
 )
-from hdfsd.cli.common.admin_helper import REFUSED
-from hdfsd.cli.common.daemon_calls import default_hdfs
-from hdfsd.cli.common.paths_and_commands import absolute
-from hdfsd.cli.common.table_listing import TableListing
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
-from hdfsd.wire.messages import client_namenode
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.tools.console.admin_helper import REFUSED
+from hdfsd.tools.console.daemon_calls import default_hdfs
+from hdfsd.tools.console.paths_and_commands import absolute
+from hdfsd.tools.console.table_listing import TableListing
 
 USE = ("BYTES_NEEDED", "BYTES_CACHED", "FILES_NEEDED", "FILES_CACHED")
 FORCE = Option("-force")

@@ -26,13 +26,13 @@ from hdfsd.cli.admin.cacheadmin_command import (
     replication_of,
     time_of,
 )
-from hdfsd.cli.common.daemon_calls import default_hdfs
-from hdfsd.cli.common.table_listing import TableListing
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
-from hdfsd.fs.modes import permission_text
-from hdfsd.wire.hadoop_versions import too_old
-from hdfsd.wire.integers import int32
-from hdfsd.wire.messages import client_namenode
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.client.fs.modes import permission_text
+from hdfsd.protocol.wire.hadoop_versions import too_old
+from hdfsd.protocol.wire.integers import int32
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.tools.console.daemon_calls import default_hdfs
+from hdfsd.tools.console.table_listing import TableListing
 
 POOL_USE = ("BYTES_NEEDED", "BYTES_CACHED", "BYTES_OVERLIMIT", "FILES_NEEDED", "FILES_CACHED")
 OWNER, GROUP = Option("-owner", Argument("<owner>")), Option("-group", Argument("<group>"))

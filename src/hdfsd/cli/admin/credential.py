@@ -12,11 +12,11 @@ from contextlib import suppress
 from hdfsd.base.command_parser import Messages, parse_line
 from hdfsd.base.command_syntax import HELP, Argument, Option, Syntax
 from hdfsd.base.errors import ConfigError, UsageError
-from hdfsd.cli.common.generic_usage import GENERIC
 from hdfsd.io.prompt import confirm
 from hdfsd.io.security.credential_store import CredentialStore
 from hdfsd.io.security.credentials import PASSWORD_FILE_KEY, PASSWORD_VARIABLE, PROVIDERS_KEY
 from hdfsd.io.site import configuration_of
+from hdfsd.tools.console.generic_usage import GENERIC
 
 ALIAS = Argument("<alias>")
 VALUE = Option(

@@ -14,7 +14,12 @@ from typing import TypeVar
 from hdfsd.base.command_parser import parse_by_name
 from hdfsd.base.command_syntax import PATH, Argument, Option, Syntax
 from hdfsd.base.errors import AccessControl, FileNotFound, HdfsdError, RemoteFault, UsageError
-from hdfsd.cli.common.admin_helper import (
+from hdfsd.client.fs import zones
+from hdfsd.client.fs.filesystem_types import status_or_none
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.namenode.namespace import trash
+from hdfsd.protocol.wire.messages import client_namenode, encryption, hdfs
+from hdfsd.tools.console.admin_helper import (
     MISUSED,
     REFUSED,
     WordsCommand,
@@ -22,14 +27,9 @@ from hdfsd.cli.common.admin_helper import (
     hdfs_of,
     run_tool,
 )
-from hdfsd.cli.common.daemon_calls import default_hdfs
-from hdfsd.cli.common.paths_and_commands import message_of
-from hdfsd.cli.common.table_listing import TableListing
-from hdfsd.fs import zones
-from hdfsd.fs.filesystem_types import status_or_none
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
-from hdfsd.namespace import trash
-from hdfsd.wire.messages import client_namenode, encryption, hdfs
+from hdfsd.tools.console.daemon_calls import default_hdfs
+from hdfsd.tools.console.paths_and_commands import message_of
+from hdfsd.tools.console.table_listing import TableListing
 
 TRASH_MODE = 0o1777
 NO_ACTION, NO_ZONE, NOT_SUBMITTED = 2, 3, 4

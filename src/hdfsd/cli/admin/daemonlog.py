@@ -19,9 +19,9 @@ from hdfsd.base.command_syntax import (
     Syntax,
     one_of,
 )
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import HdfsdError, PeerError, UsageError
-from hdfsd.base.logger_names import LEVELS
-from hdfsd.config.configuration import Configuration
+from hdfsd.base.logs.logger_names import LEVELS
 from hdfsd.io.site import configuration_of, current_user
 
 _LOGGER = (Argument("HOST:HTTP_PORT"), Argument("LOGGER"))

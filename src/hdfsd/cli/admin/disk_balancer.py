@@ -20,20 +20,20 @@ from hdfsd.base.command_syntax import Argument, Option, Source, Syntax, one_of
 from hdfsd.base.errors import HdfsdError, IOFault, UsageError
 from hdfsd.base.ids import Address
 from hdfsd.base.texts import plain_text
-from hdfsd.blocks.host_lists import words_of
 from hdfsd.cli.admin import disk_balancer_texts as texts
-from hdfsd.cli.common.daemon_calls import call_daemon, daemon_address, default_hdfs
-from hdfsd.cli.common.paths_and_commands import absolute, message_of
-from hdfsd.cli.common.valued_options import integer
+from hdfsd.client.fs.filesystem_types import status_or_none
+from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.datanode.disk_balancer import plan_files
 from hdfsd.datanode.disk_balancer.planner import Disk, Node, plan_moves
 from hdfsd.datanode.disk_balancer.progress import Result
-from hdfsd.fs.filesystem_types import status_or_none
-from hdfsd.fs.filesystems import FileSystems
 from hdfsd.io.site import configuration_of
 from hdfsd.io.small_files import read_small
-from hdfsd.wire.messages import Message, client_datanode, client_namenode, hdfs
-from hdfsd.wire.services import CLIENT_DATANODE_PROTOCOL
+from hdfsd.namenode.blocks.host_lists import words_of
+from hdfsd.protocol.wire.messages import Message, client_datanode, client_namenode, hdfs
+from hdfsd.protocol.wire.services import CLIENT_DATANODE_PROTOCOL
+from hdfsd.tools.console.daemon_calls import call_daemon, daemon_address, default_hdfs
+from hdfsd.tools.console.paths_and_commands import absolute, message_of
+from hdfsd.tools.console.valued_options import integer
 
 Values = Mapping[str, str]
 """The value of each option of a command line; it is empty for an option without one."""

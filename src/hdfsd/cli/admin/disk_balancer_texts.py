@@ -7,8 +7,8 @@ from decimal import ROUND_HALF_UP, Decimal
 
 from hdfsd.base.errors import UsageError
 from hdfsd.base.units import human_size
-from hdfsd.cli.common.valued_options import integer
 from hdfsd.datanode.disk_balancer.planner import Disk, Move, Node
+from hdfsd.tools.console.valued_options import integer
 
 RULE = "=" * 80
 

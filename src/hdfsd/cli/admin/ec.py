@@ -20,7 +20,12 @@ from hdfsd.base.errors import (
     UsageError,
 )
 from hdfsd.base.java.hash_map_order import hash_map_order
-from hdfsd.cli.common.admin_helper import (
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.protocol.erasure import policy_file
+from hdfsd.protocol.erasure.policies import REPLICATION, completed, policy_text
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
+from hdfsd.protocol.wire.messages import erasure_coding as ec
+from hdfsd.tools.console.admin_helper import (
     FAILED,
     MISUSED,
     REFUSED,
@@ -29,13 +34,8 @@ from hdfsd.cli.common.admin_helper import (
     hdfs_of,
     run_tool,
 )
-from hdfsd.cli.common.daemon_calls import default_hdfs
-from hdfsd.cli.common.paths_and_commands import message_of
-from hdfsd.erasure import policy_file
-from hdfsd.erasure.policies import REPLICATION, completed, policy_text
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
-from hdfsd.wire.messages import client_namenode, hdfs
-from hdfsd.wire.messages import erasure_coding as ec
+from hdfsd.tools.console.daemon_calls import default_hdfs
+from hdfsd.tools.console.paths_and_commands import message_of
 
 NOT_SET = 3
 """The exit code of -setPolicy if the NameNode refuses."""

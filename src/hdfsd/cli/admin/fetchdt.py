@@ -14,15 +14,15 @@ from hdfsd.base.command_syntax import Argument, Option, Source, Syntax
 from hdfsd.base.control_characters import escape_controls
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.tokens import Token
-from hdfsd.cli.common.generic_usage import GENERIC, GENERIC_USAGE
-from hdfsd.cli.common.paths_and_commands import message_of
-from hdfsd.fs.filesystems import FileSystems
-from hdfsd.fs.token_issuers import KmsIssuer, issuer_at, issuer_of
+from hdfsd.client.fs.filesystems import FileSystems
+from hdfsd.client.fs.token_issuers import KmsIssuer, issuer_at, issuer_of
 from hdfsd.io.security.held_tokens import read_token_file, write_token_file
 from hdfsd.io.security.login import login_of
 from hdfsd.io.site import configuration_of
-from hdfsd.security.tokens import encoding
-from hdfsd.security.tokens.token_files import token_file
+from hdfsd.protocol.security.tokens import encoding
+from hdfsd.protocol.security.tokens.token_files import token_file
+from hdfsd.tools.console.generic_usage import GENERIC, GENERIC_USAGE
+from hdfsd.tools.console.paths_and_commands import message_of
 
 SYNTAX = Syntax(
     Option(

@@ -14,15 +14,15 @@ from hdfsd.base.command_syntax import (
     Syntax,
 )
 from hdfsd.base.errors import HdfsdError
-from hdfsd.cli.common.daemon_calls import default_hdfs
-from hdfsd.cli.common.paths_and_commands import message_of
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.fs.filesystems import FileSystems
-from hdfsd.fs.namenode_calls import namenode_proxy
+from hdfsd.client.fs.filesystems import FileSystems
+from hdfsd.client.fs.namenode_calls import namenode_proxy
+from hdfsd.client.namenodes.proxy import NameNodeProxy
 from hdfsd.io.security.login import login_of
 from hdfsd.io.site import configuration_of
-from hdfsd.wire.messages import get_user_mappings
-from hdfsd.wire.services import GET_USER_MAPPINGS_PROTOCOL
+from hdfsd.protocol.wire.messages import get_user_mappings
+from hdfsd.protocol.wire.services import GET_USER_MAPPINGS_PROTOCOL
+from hdfsd.tools.console.daemon_calls import default_hdfs
+from hdfsd.tools.console.paths_and_commands import message_of
 
 SYNTAX = Syntax(CONFIG, SETTING, Argument("USER", optional=True, repeated=True))
 USAGE = f"""\

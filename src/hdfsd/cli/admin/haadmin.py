@@ -24,6 +24,20 @@ from hdfsd.base.command_syntax import (
     Source,
     Syntax,
 )
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.fields import (
+    fencing_methods,
+    graceful_fence_connect_ms,
+    rpc_timeout_ms,
+    uses_kerberos,
+)
+from hdfsd.base.config.nameservices import (
+    NameNodeAddresses,
+    namenode,
+    namenode_ids,
+    shared_directory_of,
+)
+from hdfsd.base.config.settings.failover import environment_of
 from hdfsd.base.errors import (
     DENIALS,
     REFUSED_LOGINS,
@@ -39,25 +53,9 @@ from hdfsd.base.errors import (
     UsageError,
 )
 from hdfsd.base.ids import Address
-from hdfsd.cli.common.denials import denial_advice
-from hdfsd.cli.common.generic_usage import GENERIC, GENERIC_USAGE
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.fields import (
-    fencing_methods,
-    graceful_fence_connect_ms,
-    rpc_timeout_ms,
-    uses_kerberos,
-)
-from hdfsd.config.nameservices import (
-    NameNodeAddresses,
-    namenode,
-    namenode_ids,
-    shared_directory_of,
-)
-from hdfsd.config.settings.failover import environment_of
 from hdfsd.failover.calls import Clients, HaClient, RequestSource, RpcClients, ServiceStatus
-from hdfsd.failover.fence_methods import check_for_directory, parse_methods
-from hdfsd.failover.fencing import Fencer, FencingPlan, FencingPorts
+from hdfsd.failover.fence.fence_methods import check_for_directory, parse_methods
+from hdfsd.failover.fence.fencing import Fencer, FencingPlan, FencingPorts
 from hdfsd.failover.manual import FailoverFailed, ManualFailover
 from hdfsd.failover.policy import ServiceState
 from hdfsd.io.clock import RealClock
@@ -69,6 +67,8 @@ from hdfsd.io.security.login import client_login
 from hdfsd.io.shell import RealShell
 from hdfsd.io.site import configuration_of
 from hdfsd.io.ssh import RealSsh
+from hdfsd.tools.console.denials import denial_advice
+from hdfsd.tools.console.generic_usage import GENERIC, GENERIC_USAGE
 
 T = TypeVar("T")
 
@@ -225,9 +225,9 @@ class HaAdmin:
         """Prints the state of the failover and its history. Hadoop has no such command."""
         # These modules need an HTTP client, whose import would slow down the other commands.
         from hdfsd.cli.admin.haadmin_explain import format_lines
-        from hdfsd.failover.explanation import explanation, timing_of
+        from hdfsd.daemons.web.namenode.failover_explainer import TIMEOUT_MS, Explainer
+        from hdfsd.failover.reports.explanation import explanation, timing_of
         from hdfsd.io.http.server_and_client import http_client_of
-        from hdfsd.web.namenode.failover_explainer import TIMEOUT_MS, Explainer
 
         targets = [self._target(node_id) for node_id in self._node_ids()]
         if not targets:

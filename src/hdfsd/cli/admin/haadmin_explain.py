@@ -1,11 +1,12 @@
-"""Core. Formats the result of failover.explanation as text, for `hdfsd haadmin -explain`."""
+"""Core. Formats the result of failover.reports.explanation as text, for `hdfsd haadmin
+-explain`."""
 
 from __future__ import annotations
 
 from datetime import datetime
 from typing import Any
 
-from hdfsd.failover.forecast import fatal_obstacle
+from hdfsd.failover.reports.forecast import fatal_obstacle
 
 
 def format_lines(report: dict[str, Any]) -> list[str]:

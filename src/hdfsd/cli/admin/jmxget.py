@@ -20,12 +20,9 @@ from hdfsd.base.command_syntax import (
     Option,
     Syntax,
 )
-from hdfsd.base.errors import ConfigError, HdfsdError, UsageError
-from hdfsd.base.ids import Address
-from hdfsd.base.java.numbers import java_double
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import WILDCARDS, namenodes, nameservice_ids
-from hdfsd.config.web_addresses import (
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.nameservices import WILDCARDS, namenodes, nameservice_ids
+from hdfsd.base.config.web_addresses import (
     HttpPolicy,
     TlsAddress,
     http_policy,
@@ -33,6 +30,9 @@ from hdfsd.config.web_addresses import (
     web_address,
     web_addresses,
 )
+from hdfsd.base.errors import ConfigError, HdfsdError, UsageError
+from hdfsd.base.ids import Address
+from hdfsd.base.java.numbers import java_double
 from hdfsd.io.site import configuration_of
 
 HTTP_KEYS: Mapping[str, tuple[str, str]] = {
@@ -162,8 +162,8 @@ def http_address(conf: Configuration, request: Request) -> Address:
 
 
 async def _read(conf: Configuration, address: Address, service: str) -> list[dict[str, Any]]:
+    from hdfsd.daemons.web.metrics.jmx_client import read_beans
     from hdfsd.io.http.server_and_client import http_client_of
-    from hdfsd.web.metrics.jmx_client import read_beans
 
     http = http_client_of(conf)
     try:

@@ -6,11 +6,11 @@ import sys
 from collections.abc import Sequence
 
 from hdfsd.base.command_syntax import CONFIG, HELP, SETTING, Argument, Syntax
+from hdfsd.base.config.protection.security import SecuritySettings
 from hdfsd.base.control_characters import escape_controls
-from hdfsd.config.protection.security import SecuritySettings
 from hdfsd.io.security.login import RealLogin
 from hdfsd.io.site import configuration_of
-from hdfsd.security.kerberos.names import NoMatchingRule
+from hdfsd.protocol.security.kerberos.names import NoMatchingRule
 
 SYNTAX = Syntax(CONFIG, SETTING, Argument("PRINCIPAL", optional=True, repeated=True))
 USAGE = f"""\

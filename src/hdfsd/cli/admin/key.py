@@ -10,15 +10,15 @@ from dataclasses import dataclass, field, replace
 
 from hdfsd.base.command_parser import Messages, parse_line
 from hdfsd.base.command_syntax import HELP, Argument, Option, Syntax
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection.key_provider import PROVIDER_KEY, KeyProviderSettings
 from hdfsd.base.errors import RemoteFault, UsageError
 from hdfsd.base.java.formats import date_text
 from hdfsd.base.java.hash_map_order import hash_map_order
-from hdfsd.cli.common.generic_usage import GENERIC, GENERIC_USAGE
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection.key_provider import PROVIDER_KEY, KeyProviderSettings
+from hdfsd.base.ports.key_provider import KeyMetadata, KeyOptions, KeyProvider
 from hdfsd.io.prompt import confirm
 from hdfsd.io.site import configuration_of
-from hdfsd.ports.key_provider import KeyMetadata, KeyOptions, KeyProvider
+from hdfsd.tools.console.generic_usage import GENERIC, GENERIC_USAGE
 
 NAME = Argument("<keyname>")
 PROVIDER = Option(

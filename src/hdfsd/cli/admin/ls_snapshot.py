@@ -10,11 +10,11 @@ from hdfsd.base.command_syntax import (
     Syntax,
 )
 from hdfsd.base.errors import HdfsdError
-from hdfsd.cli.common.daemon_calls import default_hdfs
-from hdfsd.cli.common.paths_and_commands import absolute, message_of
-from hdfsd.fs.filesystems import FileSystems
-from hdfsd.fs.snapshots import table
+from hdfsd.client.fs.filesystems import FileSystems
+from hdfsd.client.fs.snapshots import table
 from hdfsd.io.site import configuration_of
+from hdfsd.tools.console.daemon_calls import default_hdfs
+from hdfsd.tools.console.paths_and_commands import absolute, message_of
 
 SYNTAX = Syntax(SNAPSHOT_DIRECTORY)
 USAGE = f"""Invalid no of arguments

@@ -9,10 +9,10 @@ from hdfsd.base.command_syntax import (
     Syntax,
 )
 from hdfsd.base.errors import HdfsdError
-from hdfsd.cli.common.paths_and_commands import message_of
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
-from hdfsd.fs.snapshots import table
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.client.fs.snapshots import table
 from hdfsd.io.site import configuration_of
+from hdfsd.tools.console.paths_and_commands import message_of
 
 SYNTAX = Syntax()
 USAGE = """Usage:\x20

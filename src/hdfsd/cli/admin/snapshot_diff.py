@@ -11,10 +11,10 @@ from hdfsd.base.command_syntax import (
     Syntax,
 )
 from hdfsd.base.errors import HdfsdError
-from hdfsd.cli.common.paths_and_commands import absolute, message_of
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.client.snapshot_diff import text
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.io.site import configuration_of
+from hdfsd.tools.console.paths_and_commands import absolute, message_of
 
 SYNTAX = Syntax(SNAPSHOT_DIRECTORY, Argument("<from>"), Argument("<to>"))
 USAGE = f"""Usage:\x20

@@ -10,14 +10,14 @@ from collections.abc import Mapping, Sequence
 
 from hdfsd.base.command_syntax import PATH, Argument, Option, Syntax
 from hdfsd.base.errors import RemoteFault, UsageError
-from hdfsd.cli.common.admin_helper import REFUSED, HelperCommand, run_tool
-from hdfsd.cli.common.daemon_calls import default_hdfs
-from hdfsd.cli.common.paths_and_commands import absolute
-from hdfsd.fs.filesystem_types import status_or_none
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
-from hdfsd.fs.view_filesystem import ViewFileSystem
-from hdfsd.wire.messages import client_namenode, hdfs
-from hdfsd.wire.storage_policies import BlockStoragePolicy
+from hdfsd.client.fs.filesystem_types import status_or_none
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.client.fs.view_filesystem import ViewFileSystem
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
+from hdfsd.protocol.wire.storage_policies import BlockStoragePolicy
+from hdfsd.tools.console.admin_helper import REFUSED, HelperCommand, run_tool
+from hdfsd.tools.console.daemon_calls import default_hdfs
+from hdfsd.tools.console.paths_and_commands import absolute
 
 UNSPECIFIED_ID = 0
 SATISFIER_ID_PATH = "/system/mover.id"

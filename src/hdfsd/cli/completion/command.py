@@ -13,9 +13,9 @@ from collections.abc import Collection, Iterable, Sequence
 from itertools import chain, pairwise
 
 from hdfsd.base.command_syntax import CONFIG, Source, Syntax, one_of
-from hdfsd.cli.common.generic_usage import GENERIC
 from hdfsd.cli.completion.next_word import Wanted, next_word
 from hdfsd.cli.completion.shell_words import escaped, quoted, split
+from hdfsd.tools.console.generic_usage import GENERIC
 
 SYNTAX = Syntax(one_of(("bash", "zsh")))
 USAGE = f"""\

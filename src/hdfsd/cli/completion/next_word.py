@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from hdfsd.base.command_syntax import Argument, Option, Source, Syntax
-from hdfsd.cli.common.generic_usage import GENERIC
+from hdfsd.tools.console.generic_usage import GENERIC
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import islice
 
-from hdfsd.cli.common.paths_and_commands import absolute, resolved
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
-from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
+from hdfsd.tools.console.paths_and_commands import absolute, resolved
 
 CANDIDATES_MAX = 1000
 MORE = "…"

@@ -7,12 +7,12 @@ import threading
 from collections.abc import Collection, Iterable, Sequence
 
 from hdfsd.base.command_syntax import Source
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.keys import KEYS
+from hdfsd.base.config.nameservices import namenode_ids, nameservice_ids
 from hdfsd.base.errors import HdfsdError
 from hdfsd.cli.completion.path_candidates import paths_like
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.keys import KEYS
-from hdfsd.config.nameservices import namenode_ids, nameservice_ids
-from hdfsd.fs.filesystems import FileSystems
+from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.io.site import configuration_of
 
 TIME_S = 2.0

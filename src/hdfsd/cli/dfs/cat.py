@@ -13,17 +13,17 @@ from hdfsd.base.command_syntax import (
     Syntax,
 )
 from hdfsd.base.errors import HdfsdError
-from hdfsd.cli.common.paths_and_commands import (
+from hdfsd.client.file_reader import Span
+from hdfsd.client.fs.formats.byte_source import BadFormat
+from hdfsd.tools.console.paths_and_commands import (
     SOURCES,
     Command,
     Item,
     PathError,
     item_at,
 )
-from hdfsd.cli.common.standard_output import output_error
-from hdfsd.cli.common.valued_options import integer
-from hdfsd.client.file_reader import Span
-from hdfsd.fs.formats.byte_source import BadFormat
+from hdfsd.tools.console.standard_output import output_error
+from hdfsd.tools.console.valued_options import integer
 
 END_BYTES = 1024
 """The number of bytes that head and tail print."""
@@ -71,7 +71,7 @@ class Cat(Command):
 class Text(Cat):
     def contents(self, item: Item) -> Iterator[bytes]:
         # Most commands need none of the formats.
-        from hdfsd.fs.formats.detect import as_text
+        from hdfsd.client.fs.formats.detect import as_text
 
         try:
             yield from as_text(item.path, super().contents(item))

@@ -18,7 +18,13 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.base.globs import PatternError
-from hdfsd.cli.common.paths_and_commands import (
+from hdfsd.cli.dfs.destination import CommandWithDestination
+from hdfsd.cli.dfs.trash import INSIDE_MOUNT_KEY, move_to_trash
+from hdfsd.client.fs.filesystem_types import status_or_none
+from hdfsd.client.fs.modes import ModeChange
+from hdfsd.client.fs.view_filesystem import ViewFileSystem
+from hdfsd.io.prompt import confirm
+from hdfsd.tools.console.paths_and_commands import (
     DESTINATION,
     SOURCES,
     Command,
@@ -28,13 +34,7 @@ from hdfsd.cli.common.paths_and_commands import (
     message_of,
     not_found,
 )
-from hdfsd.cli.common.valued_options import integer
-from hdfsd.cli.dfs.destination import CommandWithDestination
-from hdfsd.cli.dfs.trash import INSIDE_MOUNT_KEY, move_to_trash
-from hdfsd.fs.filesystem_types import status_or_none
-from hdfsd.fs.modes import ModeChange
-from hdfsd.fs.view_filesystem import ViewFileSystem
-from hdfsd.io.prompt import confirm
+from hdfsd.tools.console.valued_options import integer
 
 _NAME = r"[-_./@a-zA-Z0-9]"
 _OWNER_AND_GROUP = re.compile(rf"\s*({_NAME}+)?(:({_NAME}*))?\s*")

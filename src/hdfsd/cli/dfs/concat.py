@@ -10,7 +10,7 @@ from hdfsd.base.command_syntax import (
     Syntax,
 )
 from hdfsd.base.errors import HdfsdError, UsageError
-from hdfsd.cli.common.paths_and_commands import Command, Item
+from hdfsd.tools.console.paths_and_commands import Command, Item
 
 SOURCES_MIN = 2
 

@@ -14,17 +14,17 @@ from hdfsd.base.command_syntax import (
     Syntax,
 )
 from hdfsd.base.errors import HdfsdError, UsageError
-from hdfsd.cli.common.paths_and_commands import (
+from hdfsd.cli.dfs.copy_base import CopyCommand
+from hdfsd.cli.dfs.destination import CommandWithDestination
+from hdfsd.cli.dfs.file_copy import PLAIN_ATTRIBUTES, Attribute
+from hdfsd.client.fs.filesystems import FileSystems, chunks_of
+from hdfsd.tools.console.paths_and_commands import (
     DESTINATION,
     LOCAL_DESTINATION,
     SOURCES,
     Item,
     local_item,
 )
-from hdfsd.cli.dfs.copy_base import CopyCommand
-from hdfsd.cli.dfs.destination import CommandWithDestination
-from hdfsd.cli.dfs.file_copy import PLAIN_ATTRIBUTES, Attribute
-from hdfsd.fs.filesystems import FileSystems, chunks_of
 
 THREAD_COUNT = Option("-t", Argument("<thread count>"))
 QUEUE_SIZE = Option("-q", Argument("<thread pool queue size>"))

@@ -11,9 +11,6 @@ from dataclasses import replace
 from functools import partial
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.cli.common.interruptions import cleaning_up_at_signals
-from hdfsd.cli.common.paths_and_commands import Item, Options, PathError
-from hdfsd.cli.common.valued_options import integer
 from hdfsd.cli.dfs.copy_progress import CopyProgress
 from hdfsd.cli.dfs.copy_threads import CopyThreads
 from hdfsd.cli.dfs.destination import CommandWithDestination
@@ -28,8 +25,11 @@ from hdfsd.cli.dfs.file_copy import (
     write_file,
 )
 from hdfsd.client.file_reader import Span
+from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.client.replacement import COPYING_SUFFIX
-from hdfsd.fs.filesystems import FileSystems
+from hdfsd.tools.console.interruptions import cleaning_up_at_signals
+from hdfsd.tools.console.paths_and_commands import Item, Options, PathError
+from hdfsd.tools.console.valued_options import integer
 
 THREADS = 32
 """The number of threads that copy small files unless `-t` is given."""
@@ -166,8 +166,8 @@ def _refuse_same_file(filesystems: FileSystems, source: Item, target: Item) -> N
     old, new = source.need(), target.status
     if new and (old.file_id, old.modified_ms) == (new.file_id, new.modified_ms):
         # These imports would slow down all other copies.
-        from hdfsd.copying.aliases import overlap_of
-        from hdfsd.copying.places import Clients
+        from hdfsd.tools.copying.aliases import overlap_of
+        from hdfsd.tools.copying.places import Clients
 
         clients = Clients(filesystems.conf)
         clients.filesystems = filesystems

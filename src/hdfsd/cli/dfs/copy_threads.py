@@ -11,9 +11,9 @@ from queue import SimpleQueue
 from types import TracebackType
 from typing import Self
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import HdfsdError
-from hdfsd.config.configuration import Configuration
-from hdfsd.fs.filesystems import FileSystems
+from hdfsd.client.fs.filesystems import FileSystems
 
 Job = Callable[[FileSystems], None]
 Report = Callable[[Exception], None]

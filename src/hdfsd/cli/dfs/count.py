@@ -11,10 +11,10 @@ from hdfsd.base.command_syntax import (
     Syntax,
 )
 from hdfsd.base.errors import UsageError
-from hdfsd.cli.common.paths_and_commands import Command, Item
 from hdfsd.cli.dfs.ls import size_text
-from hdfsd.fs.filesystems import QUOTA_TYPES, STORAGE_TYPES, ContentSummary, QuotaUsage
-from hdfsd.wire.hadoop_versions import too_old
+from hdfsd.client.fs.filesystems import QUOTA_TYPES, STORAGE_TYPES, ContentSummary, QuotaUsage
+from hdfsd.protocol.wire.hadoop_versions import too_old
+from hdfsd.tools.console.paths_and_commands import Command, Item
 
 NONE, UNLIMITED = "none", "inf"
 BY_TYPE = Option("-t", Argument("<storage type>", optional=True))

@@ -8,7 +8,8 @@ from shlex import quote
 
 from hdfsd.base import uris
 from hdfsd.base.errors import HdfsdError
-from hdfsd.cli.common.paths_and_commands import (
+from hdfsd.client.fs.filesystem_types import status_or_none
+from hdfsd.tools.console.paths_and_commands import (
     Command,
     Item,
     PathError,
@@ -18,7 +19,6 @@ from hdfsd.cli.common.paths_and_commands import (
     not_found,
     resolved,
 )
-from hdfsd.fs.filesystem_types import status_or_none
 
 
 class CommandWithDestination(Command):

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.cli.common.paths_and_commands import Item, as_typed
+from hdfsd.client.fs.attributes import FileAttributes
+from hdfsd.client.fs.filesystems import HdfsFileSystem
+from hdfsd.client.fs.webhdfs.filesystem import WebHdfsAttributes, WebHdfsFileSystem
 from hdfsd.client.xattr_texts import parse_xattr_name
-from hdfsd.fs.attributes import FileAttributes
-from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.fs.webhdfs.filesystem import WebHdfsAttributes, WebHdfsFileSystem
+from hdfsd.tools.console.paths_and_commands import Item, as_typed
 
 
 def attributes_of(item: Item, operation: str) -> tuple[FileAttributes | WebHdfsAttributes, str]:

@@ -1,4 +1,4 @@
-"""Adapter. The shell's options, names and messages for the copies that `hdfsd.copying` makes."""
+"""Adapter. The shell's options, names and messages for the copies that `tools.copying` makes."""
 
 from __future__ import annotations
 
@@ -12,7 +12,11 @@ from enum import Enum
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.paths import RESERVED_RAW as RAW
 from hdfsd.base.paths import ZONE_XATTR
-from hdfsd.cli.common.paths_and_commands import Item, PathError, resolved
+from hdfsd.client.fs import local_checksums
+from hdfsd.client.fs.filesystem_types import FileSystem
+from hdfsd.client.fs.filesystems import HdfsFileSystem, LocalFileSystem
+from hdfsd.client.fs.replaced_files import files_of
+from hdfsd.client.fs.webhdfs.filesystem import WebHdfsFileSystem
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.client.replacement import (
     COPYING_SUFFIX,
@@ -20,15 +24,11 @@ from hdfsd.client.replacement import (
     hidden_sibling,
     require_replaceable,
 )
-from hdfsd.copying.attributes import HandleAttributes, xattrs_of
-from hdfsd.copying.handles import ShellHandle, handle_of
-from hdfsd.copying.replacement import prefetched, write_copy
-from hdfsd.copying.rules import Kept, Rules
-from hdfsd.fs import local_checksums
-from hdfsd.fs.filesystem_types import FileSystem
-from hdfsd.fs.filesystems import HdfsFileSystem, LocalFileSystem
-from hdfsd.fs.replaced_files import files_of
-from hdfsd.fs.webhdfs.filesystem import WebHdfsFileSystem
+from hdfsd.tools.console.paths_and_commands import Item, PathError, resolved
+from hdfsd.tools.copying.attributes import HandleAttributes, xattrs_of
+from hdfsd.tools.copying.handles import ShellHandle, handle_of
+from hdfsd.tools.copying.replacement import prefetched, write_copy
+from hdfsd.tools.copying.rules import Kept, Rules
 
 NAME_BYTES_MAX = 255
 """The longest name of local file systems, and by default of HDFS."""

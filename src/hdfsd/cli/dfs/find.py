@@ -12,8 +12,8 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.base.errors import UsageError
 from hdfsd.base.globs import PatternError
-from hdfsd.cli.common.paths_and_commands import Command, Item
 from hdfsd.cli.dfs.find_expression import IncompleteExpression, apply_steps, parse_expression
+from hdfsd.tools.console.paths_and_commands import Command, Item
 
 LINK_OPTIONS = ("-L", "-H")
 """The options that follow links everywhere (-L) or only in the arguments (-H). The only links are

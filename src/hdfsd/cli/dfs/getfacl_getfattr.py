@@ -14,12 +14,12 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.base.errors import UsageError
 from hdfsd.base.java.hash_map_order import hash_map_order
-from hdfsd.cli.common.paths_and_commands import Command, Item
 from hdfsd.cli.dfs.file_attributes import attributes_of, typed_xattr_name
 from hdfsd.client.acl_texts import ACCESS, ACTIONS, DEFAULT, AclEntry, acl_entry_text
+from hdfsd.client.fs.acl_spec import whole_acl
 from hdfsd.client.xattr_texts import encode_xattr_value, xattr_name
-from hdfsd.fs.acl_spec import whole_acl
-from hdfsd.wire.messages import xattr
+from hdfsd.protocol.wire.messages import xattr
+from hdfsd.tools.console.paths_and_commands import Command, Item
 
 STICKY, OTHERS_EXECUTE = 0o1000, 0o001
 ENCODINGS = ("TEXT", "HEX", "BASE64")

@@ -12,14 +12,14 @@ from hdfsd.base.command_syntax import (
     Source,
     Syntax,
 )
-from hdfsd.cli.common.paths_and_commands import (
+from hdfsd.cli.dfs.cat import need_file
+from hdfsd.cli.dfs.file_copy import CopyOptions, write_file
+from hdfsd.tools.console.paths_and_commands import (
     LOCAL_DESTINATION,
     Command,
     Item,
     local_item,
 )
-from hdfsd.cli.dfs.cat import need_file
-from hdfsd.cli.dfs.file_copy import CopyOptions, write_file
 
 
 class Getmerge(Command):

@@ -15,11 +15,11 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.base.units import human_size
-from hdfsd.cli.common.paths_and_commands import Command, Item, table_lines
-from hdfsd.fs.filesystems import Capacity, FileStatus, LocalFileSystem
-from hdfsd.fs.modes import permission_text
-from hdfsd.fs.view_filesystem import ViewFileSystem
-from hdfsd.wire.hadoop_versions import too_old
+from hdfsd.client.fs.filesystems import Capacity, FileStatus, LocalFileSystem
+from hdfsd.client.fs.modes import permission_text
+from hdfsd.client.fs.view_filesystem import ViewFileSystem
+from hdfsd.protocol.wire.hadoop_versions import too_old
+from hdfsd.tools.console.paths_and_commands import Command, Item, table_lines
 
 ANY_PATHS = Argument("<path>", Source.PATHS, optional=True, repeated=True)
 

@@ -12,15 +12,15 @@ from hdfsd.base.command_syntax import (
     Syntax,
 )
 from hdfsd.base.errors import HdfsdError, UsageError
-from hdfsd.cli.common.paths_and_commands import (
+from hdfsd.cli.dfs.copy import LOCAL_SOURCES, PUT_FLAGS, QUEUE_SIZE, THREAD_COUNT, Put
+from hdfsd.client.fs.filesystems import FileSystems
+from hdfsd.tools.console.paths_and_commands import (
     DESTINATION,
     LOCAL_DESTINATION,
     Command,
     Item,
     PathError,
 )
-from hdfsd.cli.dfs.copy import LOCAL_SOURCES, PUT_FLAGS, QUEUE_SIZE, THREAD_COUNT, Put
-from hdfsd.fs.filesystems import FileSystems
 
 
 class MoveFromLocal(Put):

@@ -8,12 +8,12 @@ from collections.abc import Sequence
 from hdfsd.base.command_parser import parse_by_name
 from hdfsd.base.command_syntax import MANY, PATH, Argument, Option, Syntax
 from hdfsd.base.errors import UsageError
-from hdfsd.cli.common.paths_and_commands import Command, Item, Options, as_typed
 from hdfsd.cli.dfs.file_attributes import attributes_of, typed_xattr_name
 from hdfsd.client.acl_texts import AclEntry, parse_acl_spec
+from hdfsd.client.fs.acl_spec import access_entries
 from hdfsd.client.xattr_texts import decode_xattr_value
-from hdfsd.fs.acl_spec import access_entries
-from hdfsd.wire.messages import xattr
+from hdfsd.protocol.wire.messages import xattr
+from hdfsd.tools.console.paths_and_commands import Command, Item, Options, as_typed
 
 REMOVING, SETTING = {"b", "k"}, "-set"
 ACL_OPERATIONS = {

@@ -18,12 +18,12 @@ from importlib import import_module
 from hdfsd.base import uris
 from hdfsd.base.command_syntax import Syntax
 from hdfsd.base.errors import HdfsdError, UsageError
-from hdfsd.cli.common.hints import print_cure
-from hdfsd.cli.common.missing_configuration import is_unconfigured, report
-from hdfsd.cli.common.paths_and_commands import Command
-from hdfsd.fs.filesystems import AnyFileSystem, FileSystems
-from hdfsd.fs.mount_table import refuse_overloaded_schemes
+from hdfsd.client.fs.filesystems import AnyFileSystem, FileSystems
+from hdfsd.client.fs.mount_table import refuse_overloaded_schemes
 from hdfsd.io.site import configuration_of
+from hdfsd.tools.console.hints import print_cure
+from hdfsd.tools.console.missing_configuration import is_unconfigured, report
+from hdfsd.tools.console.paths_and_commands import Command
 
 PLACES: Mapping[str, str] = {
     "appendToFile": "copy.AppendToFile",
@@ -149,7 +149,7 @@ def main(arguments: Sequence[str], *, with_notice: bool = False) -> int:
 
 
 def _unknown(word: str) -> int:
-    from hdfsd.cli.common.cures import closest
+    from hdfsd.tools.console.cures import closest
 
     print(f"{word}: Unknown command", file=sys.stderr)
     if word in COMMANDS:

@@ -10,10 +10,10 @@ from hdfsd.base.command_syntax import (
     Syntax,
 )
 from hdfsd.base.errors import HdfsdError, UsageError
-from hdfsd.cli.common.paths_and_commands import Command, Item, PathError
-from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.fs.snapshots import Snapshots
-from hdfsd.fs.webhdfs.filesystem import WebHdfsFileSystem, WebHdfsSnapshots
+from hdfsd.client.fs.filesystems import HdfsFileSystem
+from hdfsd.client.fs.snapshots import Snapshots
+from hdfsd.client.fs.webhdfs.filesystem import WebHdfsFileSystem, WebHdfsSnapshots
+from hdfsd.tools.console.paths_and_commands import Command, Item, PathError
 
 AnySnapshots = Snapshots | WebHdfsSnapshots
 WRONG_COUNT = "Incorrect number of arguments."

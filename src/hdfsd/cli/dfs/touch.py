@@ -14,7 +14,7 @@ from hdfsd.base.command_syntax import (
     Syntax,
 )
 from hdfsd.base.errors import UsageError
-from hdfsd.cli.common.paths_and_commands import Command, Item, not_found
+from hdfsd.tools.console.paths_and_commands import Command, Item, not_found
 
 _TIMESTAMP = re.compile(r"(\d{4})(\d\d)(\d\d):(\d\d)(\d\d)(\d+)")
 UNCHANGED = -1

@@ -20,12 +20,12 @@ from hdfsd.base.errors import (
     ParentNotDirectory,
     RemoteFault,
 )
-from hdfsd.cli.common.paths_and_commands import Command, Item
-from hdfsd.fs.filesystem_types import StoringFileSystem, status_or_none
-from hdfsd.fs.filesystems import AnyFileSystem, HdfsFileSystem
-from hdfsd.fs.mount_table import is_within
-from hdfsd.fs.view_filesystem import ViewFileSystem
-from hdfsd.namespace import trash
+from hdfsd.client.fs.filesystem_types import StoringFileSystem, status_or_none
+from hdfsd.client.fs.filesystems import AnyFileSystem, HdfsFileSystem
+from hdfsd.client.fs.mount_table import is_within
+from hdfsd.client.fs.view_filesystem import ViewFileSystem
+from hdfsd.namenode.namespace import trash
+from hdfsd.tools.console.paths_and_commands import Command, Item
 
 INSIDE_MOUNT_KEY = "fs.viewfs.trash.force-inside-mount-point"
 PERMISSION = 0o700

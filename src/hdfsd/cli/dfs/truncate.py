@@ -11,10 +11,10 @@ from hdfsd.base.command_syntax import (
     Syntax,
 )
 from hdfsd.base.errors import UsageError
-from hdfsd.cli.common.paths_and_commands import Command, Item, PathError
-from hdfsd.cli.common.valued_options import integer
-from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.wire.messages import client_namenode
+from hdfsd.client.fs.filesystems import HdfsFileSystem
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.tools.console.paths_and_commands import Command, Item, PathError
+from hdfsd.tools.console.valued_options import integer
 
 POLL_S = 1
 

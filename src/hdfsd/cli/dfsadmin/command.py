@@ -8,9 +8,6 @@ from collections.abc import Mapping, Sequence
 
 from hdfsd.base.command_syntax import Argument, Source, Syntax
 from hdfsd.base.errors import HdfsdError, UsageError
-from hdfsd.cli.common.daemon_calls import FAILED, Command
-from hdfsd.cli.common.hints import print_cure, wants_all_cures
-from hdfsd.cli.common.paths_and_commands import message_of
 from hdfsd.cli.dfsadmin import datanode as admin_datanode
 from hdfsd.cli.dfsadmin import fetch_image, rolling_upgrade, safe_mode, upgrade
 from hdfsd.cli.dfsadmin import metadata as admin_metadata
@@ -19,8 +16,11 @@ from hdfsd.cli.dfsadmin import reconfig as admin_reconfig
 from hdfsd.cli.dfsadmin import refresh as admin_refresh
 from hdfsd.cli.dfsadmin import report as admin_report
 from hdfsd.cli.dfsadmin import snapshots as admin_snapshots
-from hdfsd.fs.filesystems import FileSystems
+from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.io.site import configuration_of
+from hdfsd.tools.console.daemon_calls import FAILED, Command
+from hdfsd.tools.console.hints import print_cure, wants_all_cures
+from hdfsd.tools.console.paths_and_commands import message_of
 
 JSON = "--json"
 _FOUND: Mapping[str, Command] = {

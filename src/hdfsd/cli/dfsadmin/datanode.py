@@ -16,7 +16,11 @@ from hdfsd.base.command_syntax import (
 from hdfsd.base.errors import HdfsdError, IOFault, NoSuchMethod, SaslFailed, UsageError
 from hdfsd.base.java.formats import NotANumber, bytes_text, long_of
 from hdfsd.base.java.versions import is_older
-from hdfsd.cli.common.daemon_calls import (
+from hdfsd.client.fs.filesystems import FileSystems
+from hdfsd.protocol.wire.hadoop_versions import SINCE, too_old
+from hdfsd.protocol.wire.messages import Message, client_datanode, client_namenode, hdfs
+from hdfsd.protocol.wire.services import CLIENT_DATANODE_PROTOCOL
+from hdfsd.tools.console.daemon_calls import (
     FAILED,
     Command,
     call_daemon,
@@ -24,10 +28,6 @@ from hdfsd.cli.common.daemon_calls import (
     default_hdfs,
     exception_text,
 )
-from hdfsd.fs.filesystems import FileSystems
-from hdfsd.wire.hadoop_versions import SINCE, too_old
-from hdfsd.wire.messages import Message, client_datanode, client_namenode, hdfs
-from hdfsd.wire.services import CLIENT_DATANODE_PROTOCOL
 
 DATANODE, PLAIN_DATANODE = Argument("<datanode_host:ipc_port>"), Argument("datanode_host:ipc_port")
 INCREMENTAL = Option("-incremental")

@@ -13,13 +13,13 @@ from hdfsd.base.command_syntax import (
     Source,
     Syntax,
 )
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.web_addresses import url_of
 from hdfsd.base.errors import IOFault
-from hdfsd.cli.common.daemon_calls import Command, default_hdfs, http_address
-from hdfsd.cli.common.local_files import replaced
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.web_addresses import url_of
-from hdfsd.fs.filesystems import FileSystems
-from hdfsd.ports.http import HttpReply
+from hdfsd.base.ports.http import HttpReply
+from hdfsd.client.fs.filesystems import FileSystems
+from hdfsd.tools.console.daemon_calls import Command, default_hdfs, http_address
+from hdfsd.tools.console.local_files import replaced
 
 HELP = "Downloads the newest image of the active NameNode."
 NAME_HEADER = "x-image-edits-name"

@@ -15,7 +15,11 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.base.errors import HdfsdError, StandbyError, UsageError
 from hdfsd.base.ids import Address
-from hdfsd.cli.common.daemon_calls import (
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.io.java_addresses import java_address
+from hdfsd.protocol.wire.hadoop_versions import too_old
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.tools.console.daemon_calls import (
     FAILED,
     Command,
     ask_each,
@@ -23,11 +27,7 @@ from hdfsd.cli.common.daemon_calls import (
     raise_all,
     report_each,
 )
-from hdfsd.cli.common.paths_and_commands import absolute
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
-from hdfsd.io.java_addresses import java_address
-from hdfsd.wire.hadoop_versions import too_old
-from hdfsd.wire.messages import client_namenode
+from hdfsd.tools.console.paths_and_commands import absolute
 
 SAVE_HELP = """Saves an image of the namespace. Hadoop's NameNode requires safe mode for it.
 \tWith -beforeShutdown, only if the last image is older than a few checkpoint periods

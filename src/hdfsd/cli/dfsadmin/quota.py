@@ -15,12 +15,12 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.base.java.formats import LONG_MAX, NotANumber, long_of
-from hdfsd.cli.common.daemon_calls import FAILED, Command, must_be_hdfs
-from hdfsd.cli.common.paths_and_commands import expand, message_of
-from hdfsd.fs.filesystems import QUOTA_TYPES, STORAGE_TYPES, FileSystems, HdfsFileSystem
-from hdfsd.wire.hadoop_versions import SINCE, too_old
-from hdfsd.wire.integers import uint64
-from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.client.fs.filesystems import QUOTA_TYPES, STORAGE_TYPES, FileSystems, HdfsFileSystem
+from hdfsd.protocol.wire.hadoop_versions import SINCE, too_old
+from hdfsd.protocol.wire.integers import uint64
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
+from hdfsd.tools.console.daemon_calls import FAILED, Command, must_be_hdfs
+from hdfsd.tools.console.paths_and_commands import expand, message_of
 
 QUOTA_HELP = """Limits the number of names in each directory tree, the directory itself included.
 \tThe quota may have a suffix of k, m, g, t, p or e."""

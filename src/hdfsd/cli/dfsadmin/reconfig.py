@@ -13,7 +13,10 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.base.java.formats import date_text
-from hdfsd.cli.common.daemon_calls import (
+from hdfsd.client.fs.filesystems import FileSystems
+from hdfsd.protocol.wire.messages import Message, client_namenode, reconfiguration
+from hdfsd.protocol.wire.services import CLIENT_DATANODE_PROTOCOL, RECONFIGURATION_PROTOCOL
+from hdfsd.tools.console.daemon_calls import (
     FAILED,
     Command,
     call_daemon,
@@ -21,10 +24,7 @@ from hdfsd.cli.common.daemon_calls import (
     default_hdfs,
     exception_text,
 )
-from hdfsd.cli.common.paths_and_commands import message_of
-from hdfsd.fs.filesystems import FileSystems
-from hdfsd.wire.messages import Message, client_namenode, reconfiguration
-from hdfsd.wire.services import CLIENT_DATANODE_PROTOCOL, RECONFIGURATION_PROTOCOL
+from hdfsd.tools.console.paths_and_commands import message_of
 
 HELP = """start: the daemon reads its configuration again and applies what can change while it runs.
 \tstatus: shows what has changed. properties: shows the keys that can change.

@@ -12,15 +12,8 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import Address
-from hdfsd.cli.common.daemon_calls import (
-    Command,
-    ask_each,
-    call_daemon,
-    daemon_address,
-    default_hdfs,
-)
-from hdfsd.fs.filesystems import FileSystems
-from hdfsd.wire.messages import (
+from hdfsd.client.fs.filesystems import FileSystems
+from hdfsd.protocol.wire.messages import (
     Message,
     client_namenode,
     generic_refresh,
@@ -28,12 +21,19 @@ from hdfsd.wire.messages import (
     refresh_call_queue,
     refresh_user_mappings,
 )
-from hdfsd.wire.services import (
+from hdfsd.protocol.wire.services import (
     CLIENT_PROTOCOL,
     GENERIC_REFRESH_PROTOCOL,
     REFRESH_AUTHORIZATION_POLICY_PROTOCOL,
     REFRESH_CALL_QUEUE_PROTOCOL,
     REFRESH_USER_MAPPINGS_PROTOCOL,
+)
+from hdfsd.tools.console.daemon_calls import (
+    Command,
+    ask_each,
+    call_daemon,
+    daemon_address,
+    default_hdfs,
 )
 
 GENERIC_SYNTAX = Syntax(

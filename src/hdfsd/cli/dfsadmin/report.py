@@ -13,12 +13,12 @@ from hdfsd.base.command_syntax import (
 from hdfsd.base.errors import NoSuchMethod, Unsupported
 from hdfsd.base.java.formats import date_text, share_text, size_with_text
 from hdfsd.base.units import rough_duration
-from hdfsd.cli.common.daemon_calls import Command, active_namenode, default_hdfs
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.io.java_addresses import host_name, look_up_all
-from hdfsd.wire.admin_states import ADMIN_STATES
-from hdfsd.wire.leaving_progress import LeavingProgress
-from hdfsd.wire.messages import Message, client_namenode, hdfs
+from hdfsd.protocol.wire.admin_states import ADMIN_STATES
+from hdfsd.protocol.wire.leaving_progress import LeavingProgress
+from hdfsd.protocol.wire.messages import Message, client_namenode, hdfs
+from hdfsd.tools.console.daemon_calls import Command, active_namenode, default_hdfs
 
 REPORT_HELP = """Shows the space of the cluster, blocks that need attention, and the DataNodes.
 \tThe space used includes replicas, checksums and snapshots, unlike that of `dfs -du`.

@@ -10,9 +10,9 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.base.errors import UsageError
 from hdfsd.base.java.formats import date_text
-from hdfsd.cli.common.daemon_calls import Command, default_hdfs
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
-from hdfsd.wire.messages import client_namenode
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.tools.console.daemon_calls import Command, default_hdfs
 
 HELP = """Shows, begins or ends a rolling upgrade.
 \t   query: query the current rolling upgrade status.

@@ -12,10 +12,10 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.base.errors import AccessControl, HdfsdError, UsageError
 from hdfsd.base.ids import Address
-from hdfsd.cli.common.daemon_calls import Command, default_hdfs, raise_all, report_each
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.io.java_addresses import java_address
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.tools.console.daemon_calls import Command, default_hdfs, raise_all, report_each
 
 HELP = """Safe mode maintenance command.
 \tIn safe mode a NameNode does not change the namespace, and does not replicate or delete blocks.

@@ -10,12 +10,12 @@ from hdfsd.base.command_syntax import (
     Syntax,
 )
 from hdfsd.base.errors import IOFault, UsageError
-from hdfsd.cli.common.daemon_calls import Command, default_hdfs
-from hdfsd.cli.common.paths_and_commands import absolute
-from hdfsd.fs import snapshot_trash
-from hdfsd.fs.filesystem_types import status_or_none
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
-from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.client.fs import snapshot_trash
+from hdfsd.client.fs.filesystem_types import status_or_none
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
+from hdfsd.tools.console.daemon_calls import Command, default_hdfs
+from hdfsd.tools.console.paths_and_commands import absolute
 
 TRASH_HELP = (
     """Creates the trash of a directory with snapshots, or of all with -all, for all users."""

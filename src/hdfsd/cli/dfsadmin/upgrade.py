@@ -12,11 +12,11 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.base.errors import HdfsdError, IOFault, NoSuchMethod, StandbyError, UsageError
 from hdfsd.base.ids import Address
-from hdfsd.cli.common.daemon_calls import Command, ask_each, default_hdfs, report_each
-from hdfsd.client.older_calls import ACTIVE_PROBE
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
-from hdfsd.wire.messages import client_namenode, namenode
-from hdfsd.wire.services import NAMENODE_PROTOCOL
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.client.namenodes.older_calls import ACTIVE_PROBE
+from hdfsd.protocol.wire.messages import client_namenode, namenode
+from hdfsd.protocol.wire.services import NAMENODE_PROTOCOL
+from hdfsd.tools.console.daemon_calls import Command, ask_each, default_hdfs, report_each
 
 HELP = """query: shows whether an upgrade is finalized.
 \tfinalize: the same as -finalizeUpgrade."""

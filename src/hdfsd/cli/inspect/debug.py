@@ -18,19 +18,19 @@ from hdfsd.base.command_syntax import (
     Source,
     Syntax,
 )
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import REFUSED_LOGINS, FileNotFound, HdfsdError, UsageError
-from hdfsd.cli.common.daemon_calls import default_hdfs
-from hdfsd.cli.common.paths_and_commands import absolute, message_of
-from hdfsd.cli.common.valued_options import integer
 from hdfsd.cli.inspect.debug_meta import COMPUTE, VERIFY, run_compute, run_verify
 from hdfsd.client.file_reader import ALL
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem, NotFound
 from hdfsd.client.striped.parity_check import check_parity
-from hdfsd.config.configuration import Configuration
-from hdfsd.erasure.layout import layout_of
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem, NotFound
 from hdfsd.io.site import configuration_of
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.erasure.layout import layout_of
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.tools.console.daemon_calls import default_hdfs
+from hdfsd.tools.console.paths_and_commands import absolute, message_of
+from hdfsd.tools.console.valued_options import integer
 
 RETRY_MS = 5000
 LEASED = Option("-path", PATH, required=True)

@@ -17,11 +17,11 @@ from hdfsd.base.command_syntax import (
     Source,
     Syntax,
 )
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.client import DataTransferSettings
 from hdfsd.base.errors import CorruptData
-from hdfsd.cli.common.local_files import replaced
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.client import DataTransferSettings
-from hdfsd.wire.checksum import CRC_BYTES, META_HEADER_BYTES, ChecksumType, ChunkChecksum
+from hdfsd.protocol.wire.checksum import CRC_BYTES, META_HEADER_BYTES, ChecksumType, ChunkChecksum
+from hdfsd.tools.console.local_files import replaced
 
 READ_BYTES = 1 << 20
 BLOCK = Option("-block", Argument("<block-file>", Source.LOCAL_FILES))

@@ -12,12 +12,17 @@ from contextlib import suppress
 from urllib.parse import quote, urljoin
 
 from hdfsd.base.command_syntax import HELP
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.web_addresses import url_of
 from hdfsd.base.errors import REFUSED_LOGINS, FileNotFound, HdfsdError, IOFault, UsageError
 from hdfsd.base.java.versions import is_older
-from hdfsd.cli.common.daemon_calls import http_address
-from hdfsd.cli.common.generic_usage import GENERIC_USAGE
-from hdfsd.cli.common.paths_and_commands import absolute, resolved
-from hdfsd.cli.inspect.fsck_options import (
+from hdfsd.base.ports.http import HttpClient
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem, NotFound
+from hdfsd.io.security.login import client_login
+from hdfsd.io.site import configuration_of
+from hdfsd.protocol.wire.hadoop_versions import SINCE, too_old
+from hdfsd.tools.console.daemon_calls import http_address
+from hdfsd.tools.console.fsck_options import (
     FAILED,
     USAGE,
     FsckRequest,
@@ -25,13 +30,8 @@ from hdfsd.cli.inspect.fsck_options import (
     exit_code,
     parse,
 )
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.web_addresses import url_of
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem, NotFound
-from hdfsd.io.security.login import client_login
-from hdfsd.io.site import configuration_of
-from hdfsd.ports.http import HttpClient
-from hdfsd.wire.hadoop_versions import SINCE, too_old
+from hdfsd.tools.console.generic_usage import GENERIC_USAGE
+from hdfsd.tools.console.paths_and_commands import absolute, resolved
 
 HTTP_OK = 200
 _WITH_STAMP = re.compile(r"blk_-?\d+_\d+")

@@ -18,13 +18,10 @@ from typing import BinaryIO
 from hdfsd.base.command_syntax import Syntax
 from hdfsd.base.errors import CorruptData, HdfsdError, UsageError
 from hdfsd.base.ids import TxId
-from hdfsd.cli.common.generic_usage import GENERIC_USAGE
-from hdfsd.cli.common.local_files import mapped
-from hdfsd.cli.common.posix_options import parse_posix
-from hdfsd.cli.inspect.command_lines import OEV
-from hdfsd.editlog.ops import EditOp
-from hdfsd.editlog.segment import read_header, recovered_ops
-from hdfsd.editlog.views import (
+from hdfsd.io.site import generic_options
+from hdfsd.journal.editlog.ops import EditOp
+from hdfsd.journal.editlog.segment import read_header, recovered_ops
+from hdfsd.journal.editlog.views import (
     BinaryView,
     Renumbering,
     StatisticsView,
@@ -32,9 +29,12 @@ from hdfsd.editlog.views import (
     XmlView,
     binary_ops,
 )
-from hdfsd.editlog.xml import read_op
-from hdfsd.editlog.xml_records import BadXml, DocumentReader
-from hdfsd.io.site import generic_options
+from hdfsd.journal.editlog.xml import read_op
+from hdfsd.journal.editlog.xml_records import BadXml, DocumentReader
+from hdfsd.tools.console.command_lines import OEV
+from hdfsd.tools.console.generic_usage import GENERIC_USAGE
+from hdfsd.tools.console.local_files import mapped
+from hdfsd.tools.console.posix_options import parse_posix
 
 log = logging.getLogger(__name__)
 

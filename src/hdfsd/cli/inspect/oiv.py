@@ -21,21 +21,27 @@ from hdfsd.base.command_syntax import Syntax, help_table
 from hdfsd.base.errors import ConfigError, HdfsdError, UsageError
 from hdfsd.base.ids import Address
 from hdfsd.base.java.calendar import in_first_cycle
-from hdfsd.cli.common.generic_usage import GENERIC_USAGE
-from hdfsd.cli.common.local_files import check_digest, replaced
-from hdfsd.cli.common.posix_options import parse_posix
-from hdfsd.cli.inspect.command_lines import HELP, OIV, OIV_BY_PROCESSOR, OIV_COMMON, OIV_PROCESSORS
 from hdfsd.cli.inspect.oiv_files import columns_in, opened_image
 from hdfsd.cli.inspect.oiv_processes import in_processes
-from hdfsd.editlog.files import md5_line, md5_name
-from hdfsd.image.columns.inode_batches import InodeBatches
-from hdfsd.image.viewer import from_xml, to_xml
-from hdfsd.image.viewer.corruption import CorruptionReport
-from hdfsd.image.viewer.delimited import Columns, DelimitedText
-from hdfsd.image.viewer.distribution import Distribution
-from hdfsd.image.viewer.inode_paths import InodePaths
 from hdfsd.io.installation import how_to_install
 from hdfsd.io.site import configuration_of, generic_options
+from hdfsd.journal.editlog.files import md5_line, md5_name
+from hdfsd.namenode.image.columns.inode_batches import InodeBatches
+from hdfsd.namenode.image.viewer import from_xml, to_xml
+from hdfsd.namenode.image.viewer.corruption import CorruptionReport
+from hdfsd.namenode.image.viewer.delimited import Columns, DelimitedText
+from hdfsd.namenode.image.viewer.distribution import Distribution
+from hdfsd.namenode.image.viewer.inode_paths import InodePaths
+from hdfsd.tools.console.command_lines import (
+    HELP,
+    OIV,
+    OIV_BY_PROCESSOR,
+    OIV_COMMON,
+    OIV_PROCESSORS,
+)
+from hdfsd.tools.console.generic_usage import GENERIC_USAGE
+from hdfsd.tools.console.local_files import check_digest, replaced
+from hdfsd.tools.console.posix_options import parse_posix
 
 log = logging.getLogger(__name__)
 
@@ -206,7 +212,7 @@ def _parquet(options: Values) -> None:
     if options.get("o", STDOUT) == STDOUT:
         raise ConfigError("name the Parquet file to write: -o FILE")
     try:
-        from hdfsd.image.viewer import parquet
+        from hdfsd.namenode.image.viewer import parquet
     except ModuleNotFoundError as error:
         raise ConfigError(f"Parquet needs {error.name}: {how_to_install('pyarrow')}") from error
     with opened_image(options["i"]) as reader, columns_in(options.get("t")) as make_column:

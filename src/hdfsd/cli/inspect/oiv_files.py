@@ -15,10 +15,10 @@ from pathlib import Path
 import numpy as np
 
 from hdfsd.base.errors import CorruptData, StorageError
-from hdfsd.cli.common.local_files import mapped
-from hdfsd.image.sections import MAGIC, ImageReader
-from hdfsd.image.viewer.decompression import plain
-from hdfsd.image.viewer.inode_numbers import MakeColumn, MemoryColumn, Numbers
+from hdfsd.namenode.image.sections import MAGIC, ImageReader
+from hdfsd.namenode.image.viewer.decompression import plain
+from hdfsd.namenode.image.viewer.inode_numbers import MakeColumn, MemoryColumn, Numbers
+from hdfsd.tools.console.local_files import mapped
 
 OLDEST_LAYOUT_VERSION = -52
 """The layout of Hadoop 2.4, whose images were the first in this format. The NameNode needs a later

@@ -11,7 +11,7 @@ from collections.abc import Generator, Iterator
 from typing import BinaryIO
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.image.viewer.delimited import DelimitedText
+from hdfsd.namenode.image.viewer.delimited import DelimitedText
 
 PIECE_CHARACTERS = 1 << 16
 PROCESSES_MAX = 64

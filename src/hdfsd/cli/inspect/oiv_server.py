@@ -6,11 +6,11 @@ import asyncio
 import sys
 
 from hdfsd.base.ids import Address
-from hdfsd.image.sections import ImageReader
-from hdfsd.image.viewer.browser import ImageBrowser
+from hdfsd.base.ports.http import HttpRequest, HttpResponse
+from hdfsd.daemons.web.webhdfs.image import ImagePages
 from hdfsd.io.http.server_and_client import RealHttpServer
-from hdfsd.ports.http import HttpRequest, HttpResponse
-from hdfsd.web.webhdfs.image import ImagePages
+from hdfsd.namenode.image.sections import ImageReader
+from hdfsd.namenode.image.viewer.browser import ImageBrowser
 
 
 async def serve(reader: ImageReader, address: Address) -> None:

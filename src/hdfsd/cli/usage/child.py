@@ -14,7 +14,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from hdfsd.cli.usage.images import SMALL_BYTES, Image
-from hdfsd.image.usage.report import report, tree_of
+from hdfsd.namenode.image.usage.report import report, tree_of
 
 TREE_DIRECTORIES = 2000
 

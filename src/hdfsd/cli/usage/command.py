@@ -18,21 +18,21 @@ from rich.progress import Progress as Bars
 from hdfsd.base import uris
 from hdfsd.base.command_parser import CommandLine, Messages, Types, not_empty, parse_line
 from hdfsd.base.command_syntax import HELP
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.web_addresses import url_of
 from hdfsd.base.errors import FileNotFound, UsageError
-from hdfsd.cli.common.daemon_calls import http_address, must_be_hdfs
-from hdfsd.cli.common.paths_and_commands import absolute
-from hdfsd.cli.common.valued_options import size_of_option
-from hdfsd.cli.inspect.command_lines import USAGE_REPORT
 from hdfsd.cli.usage.image_choice import earlier_image, is_image, newest_image
 from hdfsd.cli.usage.images import SMALL_BYTES, Image, fetch
 from hdfsd.cli.usage.text import report_text
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.web_addresses import url_of
-from hdfsd.fs.filesystems import FileSystems
-from hdfsd.image.usage.growth import EarlierUsage
-from hdfsd.image.usage.inode_table import Progress
-from hdfsd.image.usage.report import Row, report
+from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.io.site import configuration_of
+from hdfsd.namenode.image.usage.growth import EarlierUsage
+from hdfsd.namenode.image.usage.inode_table import Progress
+from hdfsd.namenode.image.usage.report import Row, report
+from hdfsd.tools.console.command_lines import USAGE_REPORT
+from hdfsd.tools.console.daemon_calls import http_address, must_be_hdfs
+from hdfsd.tools.console.paths_and_commands import absolute
+from hdfsd.tools.console.valued_options import size_of_option
 
 TOP = 10
 USAGE = f"""\

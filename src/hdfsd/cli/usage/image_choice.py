@@ -9,8 +9,8 @@ from pathlib import Path
 
 from hdfsd.base.errors import UsageError
 from hdfsd.base.units import parse_duration_ms
-from hdfsd.cli.common.local_files import images_in
-from hdfsd.image.sections import MAGIC
+from hdfsd.namenode.image.sections import MAGIC
+from hdfsd.tools.console.local_files import images_in
 
 
 def is_image(path: str) -> bool:

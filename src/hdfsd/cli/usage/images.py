@@ -10,16 +10,16 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from stat import S_ISREG
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import HdfsdError
-from hdfsd.cli.common.local_files import check_digest
+from hdfsd.base.ports.http import HttpClient
 from hdfsd.cli.dfsadmin.fetch_image import download
 from hdfsd.cli.inspect.oiv_files import opened_image
-from hdfsd.config.configuration import Configuration
-from hdfsd.image.usage.inode_table import Progress
-from hdfsd.image.usage.report import Row
-from hdfsd.image.usage.totals import Usage
-from hdfsd.ports.http import HttpClient
-from hdfsd.web.metrics.jmx_client import read_bean, read_page
+from hdfsd.daemons.web.metrics.jmx_client import read_bean, read_page
+from hdfsd.namenode.image.usage.inode_table import Progress
+from hdfsd.namenode.image.usage.report import Row
+from hdfsd.namenode.image.usage.totals import Usage
+from hdfsd.tools.console.local_files import check_digest
 
 SMALL_BYTES = 1 << 20
 ACCESS_TIME_KEY = "dfs.namenode.accesstime.precision"

@@ -8,8 +8,8 @@ from typing import Any
 
 from hdfsd.base.control_characters import one_line
 from hdfsd.base.units import rough_duration
-from hdfsd.cli.common.table_listing import TableListing
-from hdfsd.namespace.checks.quota import binary_prefix
+from hdfsd.namenode.namespace.checks.quota import binary_prefix
+from hdfsd.tools.console.table_listing import TableListing
 
 Row = Mapping[str, Any]
 Cells = dict[str, Callable[[Row], str]]

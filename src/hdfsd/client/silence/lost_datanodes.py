@@ -13,13 +13,13 @@ import time
 from collections.abc import Callable, Coroutine, Sequence
 from typing import Any
 
+from hdfsd.base.config.settings.client import DataTransferSettings
 from hdfsd.base.errors import DataNodeLost
 from hdfsd.base.ids import Address
-from hdfsd.config.settings.client import DataTransferSettings
-from hdfsd.ports.network import Network
-from hdfsd.transfer.probes import answers
-from hdfsd.transfer.watched_socket import Watch
-from hdfsd.wire.messages import hdfs
+from hdfsd.base.ports.network import Network
+from hdfsd.protocol.transfer.probes import answers
+from hdfsd.protocol.transfer.watched_socket import Watch
+from hdfsd.protocol.wire.messages import hdfs
 
 log = logging.getLogger(__name__)
 

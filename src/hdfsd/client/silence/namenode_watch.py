@@ -13,8 +13,8 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from hdfsd.base.errors import NoSuchMethod
-from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.messages import ha_service
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.messages import ha_service
 
 ROUNDS_PER_TIMEOUT = 8
 LATE_ROUNDS = 2

@@ -26,10 +26,10 @@ from hdfsd.client.striped.read_plan import (
 )
 from hdfsd.client.striped.unit_reader import SlowUnit, UnitReader
 from hdfsd.client.striped.units import Unit, units_of
-from hdfsd.erasure.layout import Layout, layout_of
-from hdfsd.transfer.handshake import STALE_CREDENTIALS
-from hdfsd.transfer.replica_reads import BadReplica
-from hdfsd.wire.messages import hdfs
+from hdfsd.protocol.erasure.layout import Layout, layout_of
+from hdfsd.protocol.transfer.handshake import STALE_CREDENTIALS
+from hdfsd.protocol.transfer.replica_reads import BadReplica
+from hdfsd.protocol.wire.messages import hdfs
 
 log = logging.getLogger(__name__)
 
@@ -231,7 +231,7 @@ def _wanted_cells(
     """Returns the wanted cells in the order of the file, and decodes those that were not read."""
     if (column := reads.column) is None:
         return [found[index] for index in wanted]
-    from hdfsd.erasure.coder import decode  # Other reads start faster without the coder.
+    from hdfsd.protocol.erasure.coder import decode  # Other reads start faster without the coder.
 
     lost = [index for index in wanted if index not in found]
     decoded = decode(layout, {**dict.fromkeys(reads.empty, b""), **found}, lost)

@@ -19,8 +19,8 @@ from hdfsd.client.pipeline import PipelineFailed
 from hdfsd.client.striped.unit_writer import UnitWriter
 from hdfsd.client.striped.units import units_of
 from hdfsd.client.striped.write_rules import acknowledged_bytes, refusal, warning
-from hdfsd.wire.checksum import BytesLike
-from hdfsd.wire.messages import hdfs
+from hdfsd.protocol.wire.checksum import BytesLike
+from hdfsd.protocol.wire.messages import hdfs
 
 log = logging.getLogger(__name__)
 
@@ -83,7 +83,9 @@ class GroupWriter:
         self._is_broken = False
 
     def _send_stripe(self) -> None:
-        from hdfsd.erasure.coder import encode  # Other commands start faster without the coder.
+        from hdfsd.protocol.erasure.coder import (
+            encode,  # Other commands start faster without the coder.
+        )
 
         layout, size = self._layout, self._layout.cell_bytes
         # Packets refer to the buffer until they are acknowledged, so each stripe gets a new one.

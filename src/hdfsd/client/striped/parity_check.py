@@ -12,9 +12,9 @@ from hdfsd.client.datanodes import DataNodes, name_of
 from hdfsd.client.pipeline import reason_of
 from hdfsd.client.striped.unit_reader import UnitReader
 from hdfsd.client.striped.units import units_of
-from hdfsd.erasure.coder import encode
-from hdfsd.erasure.layout import Layout
-from hdfsd.wire.messages import hdfs
+from hdfsd.protocol.erasure.coder import encode
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.wire.messages import hdfs
 
 STEP_BYTES = 1 << 20
 

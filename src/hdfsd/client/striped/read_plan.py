@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from hdfsd.erasure.layout import Layout
+from hdfsd.protocol.erasure.layout import Layout
 
 FAILED = 16
 """The doubt that a failure adds. Slowness adds 1, so a slow unit comes before a failed one."""

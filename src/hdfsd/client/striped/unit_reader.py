@@ -10,10 +10,10 @@ from hdfsd.base.errors import DeadlineExceeded, HdfsdError, LinkError, PeerError
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.pipeline import address_of
 from hdfsd.client.striped.units import Unit
-from hdfsd.transfer.replica_reads import replied_pieces
-from hdfsd.transfer.watched_socket import Watch
-from hdfsd.wire.messages import data_transfer
-from hdfsd.wire.packets import Op, operation
+from hdfsd.protocol.transfer.replica_reads import replied_pieces
+from hdfsd.protocol.transfer.watched_socket import Watch
+from hdfsd.protocol.wire.messages import data_transfer
+from hdfsd.protocol.wire.packets import Op, operation
 
 
 class SlowUnit(HdfsdError):

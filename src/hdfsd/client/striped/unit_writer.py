@@ -14,8 +14,8 @@ from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.pipeline import PipelineFailed, Targets
 from hdfsd.client.silence.lost_datanodes import Spares
 from hdfsd.client.striped.units import Unit, renewed_token
-from hdfsd.wire.messages import hdfs
-from hdfsd.wire.packets import Stage
+from hdfsd.protocol.wire.messages import hdfs
+from hdfsd.protocol.wire.packets import Stage
 
 
 class UnitWriter(PipelineWriter):

@@ -8,9 +8,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from hdfsd.base.errors import PeerError
-from hdfsd.erasure.layout import Layout
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import hdfs, security
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import hdfs, security
 
 
 @dataclass(frozen=True, slots=True)

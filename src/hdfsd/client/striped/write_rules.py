@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from hdfsd.base.errors import IllegalArgument, IOFault
-from hdfsd.erasure.layout import Layout
+from hdfsd.protocol.erasure.layout import Layout
 
 TOLERATED_KEY = "dfs.client.ec.write.failed.blocks.tolerated"
 

@@ -7,21 +7,28 @@ import socket
 from collections.abc import Mapping
 from functools import partial
 
-from hdfsd.backupnode.checkpoint_node import CheckpointNode
-from hdfsd.backupnode.missing_edits import ImageNeeded
-from hdfsd.backupnode.roles import Role
-from hdfsd.backupnode.server import BackupNode
 from hdfsd.base import native
+from hdfsd.base.config.checks.review import Daemon
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection import security
+from hdfsd.base.config.settings.backup import BackupSettings, backup_nameservice, has_standbys
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.checks.review import Daemon
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection import security
-from hdfsd.config.settings.backup import BackupSettings, backup_nameservice, has_standbys
+from hdfsd.base.ports.groups import Groups
+from hdfsd.base.ports.http import Handler
+from hdfsd.base.ports.stalls import Stall, Stalls
 from hdfsd.daemons.real_ports import RealPorts, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import report_status, service_manager
 from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings
+from hdfsd.daemons.web.daemons.backup_pages import BackupPages
+from hdfsd.daemons.web.daemons.checkpoint_node_pages import CheckpointNodePages
+from hdfsd.daemons.web.metrics.common_beans import CommonBeans
+from hdfsd.daemons.web.namenode.failover_page import FAILOVERS, without_ha
+from hdfsd.daemons.web.namenode.routes import NameNodePages
+from hdfsd.daemons.web.namenode.startup_pages import progress_route
+from hdfsd.daemons.web.server.router import Route
+from hdfsd.daemons.web.webhdfs.namenode import WebHdfs
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
 from hdfsd.io.process.loop_watch import LoopWatch
 from hdfsd.io.process.malloc_tuning import return_large_blocks
@@ -29,21 +36,14 @@ from hdfsd.io.process.process_figures import this_process
 from hdfsd.io.security.group_mapping import uncached_groups
 from hdfsd.io.security.login import daemon_login
 from hdfsd.io.site import is_local_host
+from hdfsd.namenode.backupnode.checkpoint_node import CheckpointNode
+from hdfsd.namenode.backupnode.missing_edits import ImageNeeded
+from hdfsd.namenode.backupnode.roles import Role
+from hdfsd.namenode.backupnode.server import BackupNode
 from hdfsd.namenode.edits.backup_nodes import REFUSED_WITH_HA
-from hdfsd.ports.groups import Groups
-from hdfsd.ports.http import Handler
-from hdfsd.ports.stalls import Stall, Stalls
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.policy import CallPolicy
-from hdfsd.rpc.scheduling.settings import check_server_keys
-from hdfsd.web.daemons.backup_pages import BackupPages
-from hdfsd.web.daemons.checkpoint_node_pages import CheckpointNodePages
-from hdfsd.web.metrics.common_beans import CommonBeans
-from hdfsd.web.namenode.failover_page import FAILOVERS, without_ha
-from hdfsd.web.namenode.routes import NameNodePages
-from hdfsd.web.namenode.startup_pages import progress_route
-from hdfsd.web.server.router import Route
-from hdfsd.web.webhdfs.namenode import WebHdfs
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.rpc.policy import CallPolicy
+from hdfsd.protocol.rpc.scheduling.settings import check_server_keys
 
 log = logging.getLogger(__name__)
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import sys
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.storage.expected_mounts import refuse_unmounted
 from hdfsd.daemons.namenode.kept_copies import keep_only_copies
 from hdfsd.daemons.namenode.name_directories import FormatOptions, may_destroy, name_storage
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.secondary.bootstrap import NotBootstrapped, Operator, bootstrap
-from hdfsd.storage.expected_mounts import refuse_unmounted
+from hdfsd.namenode.secondary.bootstrap import NotBootstrapped, Operator, bootstrap
 
 
 async def bootstrap_standby(

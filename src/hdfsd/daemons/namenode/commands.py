@@ -10,7 +10,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.namenode.bootstrap import bootstrap_standby
 from hdfsd.daemons.namenode.format import format_namenode
 from hdfsd.daemons.namenode.name_directories import FormatOptions, parse_options

@@ -8,13 +8,13 @@ from typing import Protocol
 
 from hdfsd.base.errors import CorruptData, NotBuilt
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
-from hdfsd.editlog import files, segment
-from hdfsd.editlog.frames import FrameScanner, offset_of
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.ports.journal import JournalReader, SegmentInfo
+from hdfsd.base.storage.upgrade_states import CURRENT
+from hdfsd.journal.editlog import files, segment
+from hdfsd.journal.editlog.frames import FrameScanner, offset_of
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.ports.disk import Disk
-from hdfsd.ports.journal import JournalReader, SegmentInfo
-from hdfsd.storage.upgrade_states import CURRENT
 
 COPIED_BYTES = 1 << 20
 """The size of the batches in which edits are copied to a shared journal."""

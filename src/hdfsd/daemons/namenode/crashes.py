@@ -14,12 +14,12 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from hdfsd.base import native
+from hdfsd.base.config.settings.namenode import NameNodeSettings
+from hdfsd.base.config.settings.namespace import PLAIN_RULES_KEY
 from hdfsd.base.errors import bug_in
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.config.settings.namespace import PLAIN_RULES_KEY
+from hdfsd.base.ports.disk import Disk
 from hdfsd.namenode.storage.crash_mark import CAUSE_BYTES_MAX, mark_paths, read_mark
-from hdfsd.ports.disk import Disk
-from hdfsd.transfer.threads import start_thread
+from hdfsd.protocol.transfer.threads import start_thread
 
 log = logging.getLogger(__name__)
 

@@ -11,13 +11,16 @@ from dataclasses import replace
 from functools import partial
 
 from hdfsd.base.command_syntax import Syntax
+from hdfsd.base.config.checks.review import Daemon
+from hdfsd.base.config.checks.single_writer import check_single_writer
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.nameservices import local_namenode
+from hdfsd.base.config.protection.security import Role
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.checks.review import Daemon
-from hdfsd.config.checks.single_writer import check_single_writer
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import local_namenode
-from hdfsd.config.protection.security import Role
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.ports.audit_output import AuditOutput
+from hdfsd.base.ports.http import Handler
+from hdfsd.base.ports.stalls import Stall, Stalls
 from hdfsd.daemons.command_lines import NAMENODE_COPIES, NAMENODE_JOBS, NAMENODE_STARTS, SITE
 from hdfsd.daemons.impersonation import service_authorization_of
 from hdfsd.daemons.namenode.backup import ROLES, run_copy
@@ -44,6 +47,21 @@ from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import report_status, service_manager
 from hdfsd.daemons.service_user import require_service_user
 from hdfsd.daemons.settings_check import check_settings
+from hdfsd.daemons.web.metrics.common_beans import CommonBeans
+from hdfsd.daemons.web.namenode.beans.backup_node_metrics import SubordinatePages
+from hdfsd.daemons.web.namenode.beans.plain_rules_panel import PlainRulesPanel
+from hdfsd.daemons.web.namenode.failover_explainer import Explainer
+from hdfsd.daemons.web.namenode.failover_page import FailoverPage
+from hdfsd.daemons.web.namenode.fsck_page import FsckPage
+from hdfsd.daemons.web.namenode.routes import NameNodePages
+from hdfsd.daemons.web.namenode.startup_pages import LoadingPages, progress_route
+from hdfsd.daemons.web.namenode.stop_page import stop_route
+from hdfsd.daemons.web.namenode.usage_page import USAGE_PATH, UsageMetrics, UsagePage
+from hdfsd.daemons.web.namenode.usage_reports import UsageReports
+from hdfsd.daemons.web.server.router import Route
+from hdfsd.daemons.web.webhdfs.datanode_choice import DataNodeChoice
+from hdfsd.daemons.web.webhdfs.direct_listings import DirectListings
+from hdfsd.daemons.web.webhdfs.namenode import WebHdfs
 from hdfsd.failover.calls import RpcClients
 from hdfsd.io.default_directories import refuse_two_defaults
 from hdfsd.io.files.disk import RealDisk
@@ -73,28 +91,10 @@ from hdfsd.namenode.rpc_servers import check_call_queues
 from hdfsd.namenode.server import NameNodeServer, StartupPage
 from hdfsd.namenode.state.startup_progress import StartupProgress
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.ports.audit_output import AuditOutput
-from hdfsd.ports.http import Handler
-from hdfsd.ports.stalls import Stall, Stalls
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.policy import CallPolicy
-from hdfsd.rpc.scheduling.settings import check_server_keys
-from hdfsd.security.proxy_users import ProxyUser
-from hdfsd.web.metrics.common_beans import CommonBeans
-from hdfsd.web.namenode.backup_node_metrics import SubordinatePages
-from hdfsd.web.namenode.failover_explainer import Explainer
-from hdfsd.web.namenode.failover_page import FailoverPage
-from hdfsd.web.namenode.fsck_page import FsckPage
-from hdfsd.web.namenode.plain_rules_panel import PlainRulesPanel
-from hdfsd.web.namenode.routes import NameNodePages
-from hdfsd.web.namenode.startup_pages import LoadingPages, progress_route
-from hdfsd.web.namenode.stop_page import stop_route
-from hdfsd.web.namenode.usage_page import USAGE_PATH, UsageMetrics, UsagePage
-from hdfsd.web.namenode.usage_reports import UsageReports
-from hdfsd.web.server.router import Route
-from hdfsd.web.webhdfs.datanode_choice import DataNodeChoice
-from hdfsd.web.webhdfs.direct_listings import DirectListings
-from hdfsd.web.webhdfs.namenode import WebHdfs
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.rpc.policy import CallPolicy
+from hdfsd.protocol.rpc.scheduling.settings import check_server_keys
+from hdfsd.protocol.security.proxy_users import ProxyUser
 
 log = logging.getLogger(__name__)
 

@@ -15,9 +15,7 @@ import logging
 from contextlib import suppress
 from functools import partial
 
-from hdfsd.base.errors import ConfigError, HdfsdError
-from hdfsd.base.ids import Address
-from hdfsd.config.nameservices import (
+from hdfsd.base.config.nameservices import (
     LOCAL,
     LOCATION,
     SHARED_EDITS,
@@ -25,12 +23,14 @@ from hdfsd.config.nameservices import (
     JournalAddress,
     parse_shared_edits,
 )
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.config.settings.namenode import NameNodeSettings
+from hdfsd.base.errors import ConfigError, HdfsdError
+from hdfsd.base.ids import Address
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.storage.small_files import seal_of, unflipped_unless_edited
+from hdfsd.base.storage.upgrade_states import CURRENT
 from hdfsd.namenode.server import NameNodeServer
 from hdfsd.namenode.storage.damage import is_damage
-from hdfsd.ports.disk import Disk
-from hdfsd.storage.small_files import seal_of, unflipped_unless_edited
-from hdfsd.storage.upgrade_states import CURRENT
 
 log = logging.getLogger(__name__)
 

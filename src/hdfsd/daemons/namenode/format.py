@@ -8,21 +8,21 @@ import sys
 import uuid
 from collections.abc import AsyncIterator
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import ConfigError, StorageError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, NamespaceInfo, StorageInfo, TxId
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.ports.randomness import Dice
+from hdfsd.base.storage.expected_mounts import refuse_unmounted
+from hdfsd.base.storage.version_file import date_comment
 from hdfsd.daemons.namenode.kept_copies import keep_only_copies
 from hdfsd.daemons.namenode.name_directories import FormatOptions, may_destroy, name_storage
 from hdfsd.daemons.namenode.unused_journal import is_left_by_format
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
 from hdfsd.namenode.edits.shared_journal import open_journal
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
 from hdfsd.namenode.state.state import new_namespace
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.ports.randomness import Dice
-from hdfsd.storage.expected_mounts import refuse_unmounted
-from hdfsd.storage.version_file import date_comment
 
 NAMESPACE_ID_MAX = 0x7FFFFFFF
 

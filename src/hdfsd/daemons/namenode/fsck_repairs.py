@@ -12,21 +12,21 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.base.errors import FileNotFound, HdfsdError
 from hdfsd.base.ids import Address
 from hdfsd.base.paths import RESERVED_INODES
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.encrypted_files import Ciphers, provider_for
 from hdfsd.client.lost_and_found import LostAndFound
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.client import ClientSettings
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.fsck.options import FsckOptions
-from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.connection import Caller
-from hdfsd.rpc.policy import CallPolicy
-from hdfsd.wire.messages import Message, client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.namenode.fsck.options import FsckOptions
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.rpc.policy import CallPolicy
+from hdfsd.protocol.wire.messages import Message, client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 
 log = logging.getLogger(__name__)
 

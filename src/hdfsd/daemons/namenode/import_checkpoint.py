@@ -5,15 +5,15 @@ from __future__ import annotations
 import asyncio
 import logging
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.fields import required_directories
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.fields import required_directories
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.storage.expected_mounts import refuse_unmounted
 from hdfsd.daemons.real_ports import RealPorts
+from hdfsd.namenode.secondary.import_checkpoint import import_checkpoint
+from hdfsd.namenode.secondary.storage import CheckpointStorage
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.secondary.import_checkpoint import import_checkpoint
-from hdfsd.secondary.storage import CheckpointStorage
-from hdfsd.storage.expected_mounts import refuse_unmounted
 
 log = logging.getLogger(__name__)
 

@@ -10,12 +10,12 @@ from itertools import count
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import NamespaceInfo, TxId
-from hdfsd.editlog import files
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.storage.name_version import read_version
+from hdfsd.base.storage.upgrade_states import CURRENT
+from hdfsd.journal.editlog import files
+from hdfsd.namenode.history.reached_txid import reached_txid
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namenode.storage.reached_txid import reached_txid
-from hdfsd.ports.disk import Disk
-from hdfsd.storage.name_version import read_version
-from hdfsd.storage.upgrade_states import CURRENT
 
 BACKUP = "before-recovery"
 

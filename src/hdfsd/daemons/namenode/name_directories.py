@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from hdfsd.base.command_parser import ARGUMENT, Messages, Types, not_empty, parse_line
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.command_lines import (
     CLUSTER_ID,
     FORCE,

@@ -5,17 +5,17 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Sequence
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import IOFault
-from hdfsd.config.configuration import Configuration
+from hdfsd.base.storage.expected_mounts import bare_mount_point, record_mounts
+from hdfsd.base.storage.mount_points import Mounts
+from hdfsd.daemons.namenode.host_files import read_host_lists
+from hdfsd.daemons.namenode.rack_files import read_rack_source
 from hdfsd.io.daemon_threads import in_daemon_thread
-from hdfsd.io.host_files import read_host_lists
 from hdfsd.io.java_addresses import host_name
 from hdfsd.io.java_properties import java_properties
-from hdfsd.io.rack_files import read_rack_source
 from hdfsd.io.site import is_local_host
 from hdfsd.namenode.calls.operator_files import OperatorFiles
-from hdfsd.storage.expected_mounts import bare_mount_point, record_mounts
-from hdfsd.storage.mount_points import Mounts
 
 
 def operator_files(read_configuration: Callable[[], Configuration]) -> OperatorFiles:

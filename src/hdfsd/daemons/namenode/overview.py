@@ -18,20 +18,20 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from typing import Any
 
-from hdfsd.config.configuration import Configuration
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.ports.clock import Clock
+from hdfsd.daemons.web.common.daemon_pages import HISTORY, VERDICT
+from hdfsd.daemons.web.namenode.overview_pages import HistoryPage, VerdictPage
+from hdfsd.daemons.web.namenode.usage_reports import UsageReports
+from hdfsd.daemons.web.namenode.verdict import failed_report
+from hdfsd.daemons.web.server.router import Route
 from hdfsd.io.child_module import end_child, start_child
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.ports.clock import Clock
-from hdfsd.rpc.policy import Counted
-from hdfsd.web.common.daemon_pages import HISTORY, VERDICT
-from hdfsd.web.namenode.overview_pages import HistoryPage, VerdictPage
-from hdfsd.web.namenode.usage_reports import UsageReports
-from hdfsd.web.namenode.verdict import failed_report
-from hdfsd.web.server.router import Route
+from hdfsd.protocol.rpc.policy import Counted
 
 log = logging.getLogger(__name__)
 
-DOCTOR_MODULE = "hdfsd.cli.inspect.doctor_child"
+DOCTOR_MODULE = "hdfsd.tools.doctor.commands.doctor_child"
 CHECK_S_MAX = 120.0
 IDLE_S = 60.0
 REPORT_BYTES_MAX = 1 << 24

@@ -4,20 +4,20 @@ from __future__ import annotations
 
 import asyncio
 
+from hdfsd.base.config.nameservices import NameNodeAddresses
+from hdfsd.base.config.settings.namenode import NameNodeSettings
+from hdfsd.base.config.web_addresses import url_of
 from hdfsd.base.errors import HdfsdError
-from hdfsd.blocks.safemode import SafeModeStatus
-from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.config.web_addresses import url_of
+from hdfsd.base.ports.process import ProcessPorts
 from hdfsd.daemons.readiness import (
     REPORTS_PATIENCE_MS,
     Readiness,
     SafeModeWait,
     namenode_readiness,
 )
+from hdfsd.daemons.web.metrics.jmx_client import read_bean
+from hdfsd.namenode.blocks.safemode import SafeModeStatus
 from hdfsd.namenode.server import NameNodeServer
-from hdfsd.ports.process import ProcessPorts
-from hdfsd.web.metrics.jmx_client import read_bean
 
 STATE_BEAN = "Hadoop:service=NameNode,name=FSNamesystemState"
 ANSWER_MS = 5000

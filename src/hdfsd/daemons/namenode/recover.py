@@ -12,25 +12,25 @@ import sys
 from collections.abc import Sequence
 from hashlib import sha256
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import ConfigError, HdfsdError, InvariantBroken
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.namenode.kept_copies import back_up
 from hdfsd.daemons.namenode.name_directories import FormatOptions, name_storage
 from hdfsd.daemons.namenode.recovery_sources import segments_from
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
 from hdfsd.io.prompt import confirm
 from hdfsd.namenode.background.loader import load_with_settings
 from hdfsd.namenode.edits.edit_recovery import Choice, Edit, Question, not_applied, read_segment
 from hdfsd.namenode.edits.local_edits import LocalEdits
+from hdfsd.namenode.history.histories import TOKEN_BYTES, Fork, op_to_originate
+from hdfsd.namenode.history.mixed_histories import require_same_edits
+from hdfsd.namenode.history.ways_back import WayBack
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.apply import apply
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namenode.storage.mixed_histories import require_same_edits
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.histories import TOKEN_BYTES, Fork, op_to_originate
-from hdfsd.namespace.ways_back import WayBack
 
 log = logging.getLogger(__name__)
 

@@ -14,17 +14,17 @@ from collections.abc import AsyncIterator, Iterator, Sequence
 from dataclasses import dataclass
 from typing import IO, cast
 
+from hdfsd.base.config.nameservices import BookKeeperAddress, SharedDirectory
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import StorageError
 from hdfsd.base.ids import NamespaceInfo, TxId
-from hdfsd.bookkeeper.whole_segments import whole_segments
-from hdfsd.config.nameservices import BookKeeperAddress, SharedDirectory
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.storage.upgrade_states import CURRENT
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.editlog import files
+from hdfsd.journal.bookkeeper.whole_segments import whole_segments
+from hdfsd.journal.editlog import files
+from hdfsd.journal.quorum.whole_segments import fetch_copies, finalized_segments
 from hdfsd.namenode.edits.shared_journal import open_channels, open_ledgers
-from hdfsd.ports.disk import Disk
-from hdfsd.quorum.whole_segments import fetch_copies, finalized_segments
-from hdfsd.storage.upgrade_states import CURRENT
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.command_lines import ROLLBACK, STARTED
 from hdfsd.daemons.namenode.name_directories import name_storage
 from hdfsd.daemons.real_ports import RealPorts

@@ -13,6 +13,14 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from itertools import zip_longest
 
+from hdfsd.base.config.nameservices import (
+    LOCAL,
+    SHARED_EDITS,
+    JournalAddress,
+    SharedEdits,
+    parse_shared_edits,
+)
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import (
     ConfigError,
     CorruptData,
@@ -21,14 +29,10 @@ from hdfsd.base.errors import (
     StorageError,
 )
 from hdfsd.base.ids import Epoch, NamespaceInfo, TxId
-from hdfsd.config.nameservices import (
-    LOCAL,
-    SHARED_EDITS,
-    JournalAddress,
-    SharedEdits,
-    parse_shared_edits,
-)
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.ports.journal import Journal, LeftJournal
+from hdfsd.base.storage.small_files import check_header
+from hdfsd.base.storage.upgrade_states import CURRENT
 from hdfsd.daemons.namenode.copied_edits import (
     OwnDirectories,
     copy_file,
@@ -45,22 +49,18 @@ from hdfsd.daemons.namenode.edits_location import (
 )
 from hdfsd.daemons.namenode.name_directories import FormatOptions, may_destroy, name_storage
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.editlog import files, segment
-from hdfsd.editlog.codec import LAYOUT_WITH_LENGTH
-from hdfsd.image.history import history_in
+from hdfsd.journal.editlog import files, segment
+from hdfsd.journal.editlog.codec import LAYOUT_WITH_LENGTH
+from hdfsd.journal.quorum.journal import QuorumJournal
 from hdfsd.namenode.edits.local_edits import LocalEdits
-from hdfsd.namenode.edits.same_history import newest_history
 from hdfsd.namenode.edits.shared_journal import open_journal, write_empty_segment
-from hdfsd.namenode.storage.mixed_histories import history_after, require_same_edits
+from hdfsd.namenode.history.histories import CURE, OtherHistory, difference
+from hdfsd.namenode.history.image_history import history_in
+from hdfsd.namenode.history.mixed_histories import history_after, require_same_edits
+from hdfsd.namenode.history.reached_txid import reached_txid, require_reached
+from hdfsd.namenode.history.same_history import newest_history
+from hdfsd.namenode.history.way_back_marks import is_way_back_marked, mark_way_back
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namenode.storage.reached_txid import reached_txid, require_reached
-from hdfsd.namenode.storage.way_back_marks import is_way_back_marked, mark_way_back
-from hdfsd.namespace.histories import CURE, OtherHistory, difference
-from hdfsd.ports.disk import Disk
-from hdfsd.ports.journal import Journal, LeftJournal
-from hdfsd.quorum.journal import QuorumJournal
-from hdfsd.storage.small_files import check_header
-from hdfsd.storage.upgrade_states import CURRENT
 
 
 async def initialize_shared_edits(

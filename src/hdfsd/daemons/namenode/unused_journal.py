@@ -4,17 +4,17 @@ from __future__ import annotations
 
 import asyncio
 
+from hdfsd.base.config.nameservices import JournalAddress, SharedDirectory
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import HdfsdError, JournalNotFormatted
 from hdfsd.base.ids import Address
-from hdfsd.config.nameservices import JournalAddress, SharedDirectory
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.storage.upgrade_states import CURRENT
 from hdfsd.daemons.real_ports import RealPorts
+from hdfsd.journal.contact.seat_search import SeatSearch
 from hdfsd.namenode.storage.name_directories import NameStorage, is_blank
-from hdfsd.quorum.seat_search import SeatSearch
-from hdfsd.rpc.client import RpcClient
-from hdfsd.storage.upgrade_states import CURRENT
-from hdfsd.wire.messages import qjournal
-from hdfsd.wire.services import QJOURNAL_PROTOCOL
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.messages import qjournal
+from hdfsd.protocol.wire.services import QJOURNAL_PROTOCOL
 
 ANSWER_MS = 5_000
 

@@ -9,9 +9,9 @@ from dataclasses import dataclass, field
 
 from hdfsd.base.command_parser import Messages, Types, parse_line
 from hdfsd.base.command_syntax import Scanned
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import ConfigError, UsageError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
-from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.command_lines import CLUSTER_ID, RENAME_RESERVED, UPGRADING
 from hdfsd.daemons.namenode.name_directories import name_storage
 from hdfsd.daemons.real_ports import RealPorts

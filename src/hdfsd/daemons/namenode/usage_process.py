@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import socket
 
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.io.child_module import end_child, start_child
 
 MODULE = "hdfsd.cli.usage.child"

@@ -23,11 +23,17 @@ from hdfsd.datanode.copies.unit_reader import Source, UnitDecoder
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.transfer.peers import Peers
 from hdfsd.datanode.volumes.store import ReplicaSnapshot
-from hdfsd.erasure.layout import Layout, layout_of
-from hdfsd.erasure.reconstruction import source_order
-from hdfsd.wire.checksum import CRC_BYTES, ChecksumType, ChunkChecksum, block_md5, padded_md5
-from hdfsd.wire.messages import data_transfer, hdfs, security
-from hdfsd.wire.packets import Op, Status, operation
+from hdfsd.protocol.erasure.layout import Layout, layout_of
+from hdfsd.protocol.erasure.reconstruction import source_order
+from hdfsd.protocol.wire.checksum import (
+    CRC_BYTES,
+    ChecksumType,
+    ChunkChecksum,
+    block_md5,
+    padded_md5,
+)
+from hdfsd.protocol.wire.messages import data_transfer, hdfs, security
+from hdfsd.protocol.wire.packets import Op, Status, operation
 
 log = logging.getLogger(__name__)
 Answer = data_transfer.OpBlockChecksumResponseProto

@@ -17,11 +17,11 @@ from hdfsd.datanode.transfer.peers import Peers
 from hdfsd.datanode.transfer.sender import BlockSender, Range
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.store import ReplicaSnapshot, Store
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import Op, Stage, Status, operation
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.messages import data_transfer, hdfs
+from hdfsd.protocol.wire.packets import Op, Stage, Status, operation
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 
 @dataclass(frozen=True, slots=True)

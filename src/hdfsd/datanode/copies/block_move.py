@@ -24,8 +24,8 @@ from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.open_replicas import Writer
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.datanode.writes.receiver import BlockReceiver
-from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import Op, Status, delimited, operation
+from hdfsd.protocol.wire.messages import data_transfer, hdfs
+from hdfsd.protocol.wire.packets import Op, Status, delimited, operation
 
 log = logging.getLogger(__name__)
 

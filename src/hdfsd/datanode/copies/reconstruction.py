@@ -26,14 +26,14 @@ from hdfsd.datanode.transfer.port_pools import PortPool
 from hdfsd.datanode.transfer.read_packets import PACKET_BYTES
 from hdfsd.datanode.transfer.sender import SEND_BUFFER_BYTES
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.erasure.coder import UnitsDisagree
-from hdfsd.erasure.layout import layout_of
-from hdfsd.erasure.reconstruction import plan, xmits
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.transfer.threads import start_thread
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.messages import erasure_coding
-from hdfsd.wire.packets import Op, Stage, operation, packet_header
+from hdfsd.protocol.erasure.coder import UnitsDisagree
+from hdfsd.protocol.erasure.layout import layout_of
+from hdfsd.protocol.erasure.reconstruction import plan, xmits
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.transfer.threads import start_thread
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.messages import erasure_coding
+from hdfsd.protocol.wire.packets import Op, Stage, operation, packet_header
 
 log = logging.getLogger(__name__)
 Command = erasure_coding.BlockECReconstructionInfoProto

@@ -20,13 +20,13 @@ from hdfsd.base.ids import Block
 from hdfsd.datanode.namenodes.messages import extended_block_message
 from hdfsd.datanode.transfer.peers import Peers, checksum_of
 from hdfsd.datanode.writes.packet_writer import BadChecksum
-from hdfsd.erasure import coder
-from hdfsd.erasure.layout import Layout
-from hdfsd.erasure.matrices import depends_on_data
-from hdfsd.transfer.threads import ThreadPool
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.messages import data_transfer, hdfs, security
-from hdfsd.wire.packets import (
+from hdfsd.protocol.erasure import coder
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.erasure.matrices import depends_on_data
+from hdfsd.protocol.transfer.threads import ThreadPool
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.messages import data_transfer, hdfs, security
+from hdfsd.protocol.wire.packets import (
     BytesLike,
     Op,
     Packet,

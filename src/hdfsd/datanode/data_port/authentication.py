@@ -8,9 +8,9 @@ from contextlib import suppress
 from hdfsd.base.errors import DeadlineExceeded, LinkError, PeerError, RemoteFault, SaslFailed
 from hdfsd.datanode.transfer.peers import Peers, wall_ms
 from hdfsd.datanode.transfer.stream import ReplicaStream
-from hdfsd.security.tokens.block_keys import KeyChecks
-from hdfsd.security.tokens.block_tokens import excerpt
-from hdfsd.transfer.handshake import (
+from hdfsd.protocol.security.tokens.block_keys import KeyChecks
+from hdfsd.protocol.security.tokens.block_tokens import excerpt
+from hdfsd.protocol.transfer.handshake import (
     MAGIC,
     SaslMessage,
     ServerHandshake,

@@ -11,9 +11,9 @@ from hdfsd.datanode.transfer.peers import Peers, wall_ms
 from hdfsd.datanode.transfer.port_pools import PortPool, PortPools
 from hdfsd.datanode.volumes.store import ReplicaSnapshot, Store
 from hdfsd.datanode.writes.local_write import LocalWrite
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.wire.messages import data_transfer, hdfs
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 

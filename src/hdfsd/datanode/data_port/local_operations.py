@@ -8,9 +8,9 @@ from hdfsd.datanode.data_port.authentication import refuse
 from hdfsd.datanode.transfer.peers import op_reply
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.security.tokens.block_tokens import excerpt
-from hdfsd.wire.messages import Message, data_transfer
-from hdfsd.wire.packets import Status, delimited
+from hdfsd.protocol.security.tokens.block_tokens import excerpt
+from hdfsd.protocol.wire.messages import Message, data_transfer
+from hdfsd.protocol.wire.packets import Status, delimited
 
 log = logging.getLogger(__name__)
 

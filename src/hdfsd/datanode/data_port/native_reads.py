@@ -25,9 +25,9 @@ from hdfsd.datanode.transfer.port_pools import PortPools
 from hdfsd.datanode.transfer.sender import SHORT_READ_BYTES
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import Op, parse
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.wire.messages import data_transfer, hdfs
+from hdfsd.protocol.wire.packets import Op, parse
 
 RUN_OPERATIONS = (Op.READ_BLOCK, Op.REQUEST_SHORT_CIRCUIT_FDS, Op.RELEASE_SHORT_CIRCUIT_FDS)
 GRANT_MS = 500

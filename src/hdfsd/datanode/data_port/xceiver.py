@@ -24,6 +24,7 @@ from contextlib import closing, nullcontext, suppress
 from typing import Any
 
 from hdfsd.base import native
+from hdfsd.base.config.replicas.data_port import PROTECTION_KEY, Handshake
 from hdfsd.base.errors import (
     ConfigError,
     CorruptData,
@@ -36,7 +37,6 @@ from hdfsd.base.errors import (
 from hdfsd.base.ids import Address, Block
 from hdfsd.base.missing_features import refusal
 from hdfsd.base.twins import restated_in
-from hdfsd.config.replicas.data_port import PROTECTION_KEY, Handshake
 from hdfsd.datanode.copies.block_checksums import group_checksum, replica_checksum
 from hdfsd.datanode.copies.block_copy import BlockCopy
 from hdfsd.datanode.copies.block_move import BlockMove
@@ -67,12 +67,12 @@ from hdfsd.datanode.writes.block_write import BlockWrite
 from hdfsd.datanode.writes.native_write import NativeWrite, is_ordinary
 from hdfsd.datanode.writes.packet_writer import BadChecksum
 from hdfsd.datanode.writes.pipeline import ERROR_CHECKSUM
-from hdfsd.rpc.connection_budget import CONNECTIONS
-from hdfsd.transfer import handshake
-from hdfsd.transfer.hosts import HOSTS, listening_sockets
-from hdfsd.transfer.threads import start_thread
-from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import (
+from hdfsd.protocol.rpc.connection_budget import CONNECTIONS
+from hdfsd.protocol.transfer import handshake
+from hdfsd.protocol.transfer.hosts import HOSTS, listening_sockets
+from hdfsd.protocol.transfer.threads import start_thread
+from hdfsd.protocol.wire.messages import data_transfer, hdfs
+from hdfsd.protocol.wire.packets import (
     OP_PREFIX_BYTES,
     Op,
     Stage,
@@ -80,7 +80,7 @@ from hdfsd.wire.packets import (
     delimited,
     split_operation,
 )
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 LISTEN_BACKLOG = 1024

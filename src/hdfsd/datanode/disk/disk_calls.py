@@ -8,10 +8,10 @@ import time
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
+from hdfsd.base.config.silence import DISK_KEY
 from hdfsd.base.errors import IOFault
-from hdfsd.config.silence import DISK_KEY
 from hdfsd.datanode.replicas.hang_rules import LATE_S, HangState
-from hdfsd.transfer.threads import ThreadPool
+from hdfsd.protocol.transfer.threads import ThreadPool
 
 log = logging.getLogger(__name__)
 T = TypeVar("T")

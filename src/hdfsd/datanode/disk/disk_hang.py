@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import NoReturn
 
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
-from hdfsd.transfer.threads import start_thread
+from hdfsd.protocol.transfer.threads import start_thread
 
 log = logging.getLogger(__name__)
 LOCK_WAIT_S = 60

@@ -12,10 +12,10 @@ import os
 import time
 from collections.abc import Callable, Iterable
 
+from hdfsd.base.storage.directory_sync import sync_directory
 from hdfsd.datanode.disk.writeback import sync_file_system
 from hdfsd.datanode.replicas import layout
 from hdfsd.datanode.replicas.saved_list import SavedList
-from hdfsd.storage.directory_sync import sync_directory
 
 log = logging.getLogger(__name__)
 

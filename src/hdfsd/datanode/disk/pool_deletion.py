@@ -9,8 +9,8 @@ import shutil
 from collections.abc import Iterator, Sequence
 
 from hdfsd.base.errors import IllegalArgument, IOFault
+from hdfsd.base.storage.directory_sync import sync_directory
 from hdfsd.datanode.replicas import layout
-from hdfsd.storage.directory_sync import sync_directory
 
 log = logging.getLogger(__name__)
 

@@ -17,13 +17,9 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import RemoteFault, StorageError
 from hdfsd.base.ids import DATANODE_LAYOUT_VERSION, NAMENODE_LAYOUT_VERSION, NamespaceInfo
-from hdfsd.datanode.disk.restart_markers import move_markers
-from hdfsd.datanode.disk.trash import Trash
-from hdfsd.datanode.disk.volume_identity import PoolVersion, mark_pool
-from hdfsd.datanode.replicas import layout
-from hdfsd.storage import upgrade_states as upgrade
-from hdfsd.storage.directory_sync import sync_directory
-from hdfsd.storage.upgrade_states import (
+from hdfsd.base.storage import upgrade_states as upgrade
+from hdfsd.base.storage.directory_sync import sync_directory
+from hdfsd.base.storage.upgrade_states import (
     CURRENT,
     FINALIZED_TMP,
     PREVIOUS,
@@ -31,6 +27,10 @@ from hdfsd.storage.upgrade_states import (
     REMOVED_TMP,
     Repair,
 )
+from hdfsd.datanode.disk.restart_markers import move_markers
+from hdfsd.datanode.disk.trash import Trash
+from hdfsd.datanode.disk.volume_identity import PoolVersion, mark_pool
+from hdfsd.datanode.replicas import layout
 
 log = logging.getLogger(__name__)
 

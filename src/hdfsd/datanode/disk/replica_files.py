@@ -28,7 +28,7 @@ from hdfsd.datanode.replicas.torn_writes import (
     judge_chunk,
 )
 from hdfsd.datanode.replicas.volume_health import is_read_failure
-from hdfsd.wire.checksum import META_HEADER_BYTES, BytesLike, ChunkChecksum
+from hdfsd.protocol.wire.checksum import META_HEADER_BYTES, BytesLike, ChunkChecksum
 
 _VECTORS_MAX = 512
 """The number of buffers per write call, which is below the system's IOV_MAX."""

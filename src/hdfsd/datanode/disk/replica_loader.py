@@ -22,8 +22,8 @@ from hdfsd.datanode.replicas.columns import ReplicaColumns, ReplicaListing, fits
 from hdfsd.datanode.replicas.reconcile import BlockFiles
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.volume_health import is_read_failure
-from hdfsd.wire.checksum import META_HEADER_BYTES, ChunkChecksum
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.checksum import META_HEADER_BYTES, ChunkChecksum
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 DEFAULT_CHECKSUM = ChunkChecksum()

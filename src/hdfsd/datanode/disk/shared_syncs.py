@@ -9,8 +9,8 @@ import os
 import threading
 from contextlib import suppress
 
+from hdfsd.base.storage.directory_sync import sync_directory
 from hdfsd.datanode.replicas.volume_health import is_read_failure
-from hdfsd.storage.directory_sync import sync_directory
 
 
 class _Directory:

@@ -15,9 +15,11 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from hdfsd.base import native
+from hdfsd.base.config.replicas.space import NO_RESERVE, Reserve
 from hdfsd.base.errors import CorruptData, StorageError
 from hdfsd.base.ids import DATANODE_LAYOUT_VERSION, BlockId, NamespaceInfo
-from hdfsd.config.replicas.space import NO_RESERVE, Reserve
+from hdfsd.base.ports.disk import DiskLock
+from hdfsd.base.storage.directory_sync import sync_directory
 from hdfsd.datanode.disk.disk_calls import DiskCalls
 from hdfsd.datanode.disk.list_file import ListFile, are_unchanged
 from hdfsd.datanode.disk.pool_upgrade import PoolUpgrade, unshare
@@ -43,11 +45,9 @@ from hdfsd.datanode.replicas.space import (
     volume_space,
 )
 from hdfsd.datanode.replicas.volume_health import is_read_failure, may_be_disk_failure
-from hdfsd.ports.disk import DiskLock
-from hdfsd.storage.directory_sync import sync_directory
-from hdfsd.transfer.threads import ThreadPool
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.transfer.threads import ThreadPool
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 LockDirectory = Callable[[str], DiskLock]

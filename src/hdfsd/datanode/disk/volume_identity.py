@@ -12,9 +12,9 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import StorageError
 from hdfsd.base.ids import DATANODE_LAYOUT_VERSION, NamespaceInfo
+from hdfsd.base.storage import version_file
+from hdfsd.base.storage.directory_sync import sync_directory, write_durably
 from hdfsd.datanode.replicas import layout
-from hdfsd.storage import version_file
-from hdfsd.storage.directory_sync import sync_directory, write_durably
 
 OLDEST_LAYOUT_VERSION = -56
 """The layout of Hadoop 2.6 and 2.7, which keeps blocks in 256 x 256 directories."""

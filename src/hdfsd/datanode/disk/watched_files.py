@@ -17,8 +17,8 @@ from collections.abc import Sequence
 from hdfsd.base.ids import BlockId
 from hdfsd.datanode.disk.replica_files import ReplicaFiles
 from hdfsd.datanode.replicas.replica import Replica
-from hdfsd.wire.checksum import BytesLike
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.checksum import BytesLike
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 FilesKey = tuple[BlockId, bool]
 REWRITE_BYTES = 1 << 20

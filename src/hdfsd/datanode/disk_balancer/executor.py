@@ -13,8 +13,8 @@ import threading
 from collections.abc import Iterator
 from dataclasses import replace
 
+from hdfsd.base.config.replicas.volumes import DiskBalancerSettings
 from hdfsd.base.errors import DiskOutOfSpace, HdfsdError, RemoteFault
-from hdfsd.config.replicas.volumes import DiskBalancerSettings
 from hdfsd.datanode.disk_balancer.plan_files import (
     BANDWIDTH,
     PLAN_VERSION,
@@ -29,9 +29,9 @@ from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.transfer.limits import Throttle
 from hdfsd.datanode.transfer.peers import wall_ms
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.transfer.threads import AnyThread, start_thread
-from hdfsd.wire.messages import client_datanode
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.transfer.threads import AnyThread, start_thread
+from hdfsd.protocol.wire.messages import client_datanode
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 STOP_S = 10

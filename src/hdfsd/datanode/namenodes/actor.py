@@ -14,6 +14,9 @@ import logging
 from collections.abc import Mapping, Sequence
 from typing import Any, Protocol, TypeVar
 
+from hdfsd.base.config.protection.block_tokens import ENABLE_KEY
+from hdfsd.base.config.settings.datanode import ActorSettings
+from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.errors import (
     DisallowedDatanode,
     HdfsdError,
@@ -25,10 +28,9 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address, Block, NodeId, TxId
 from hdfsd.base.java.versions import require_version
-from hdfsd.base.log_backoff import Absence
-from hdfsd.config.protection.block_tokens import ENABLE_KEY
-from hdfsd.config.settings.datanode import ActorSettings
-from hdfsd.config.sizes import ORDINARY, Sizes
+from hdfsd.base.logs.log_backoff import Absence
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.randomness import Dice
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.cache_reporter import CacheReporter
 from hdfsd.datanode.namenodes.contact import Contact
@@ -42,13 +44,11 @@ from hdfsd.datanode.replicas.dataset import CONCURRENT_RECOVERIES_MAX, Dataset, 
 from hdfsd.datanode.replicas.latency_watch import OutlierReports
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.replica_cache import ReplicaCache
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.randomness import Dice
-from hdfsd.rpc.client import RpcClient
-from hdfsd.security.tokens.block_keys import DataNodeKeys, no_keys
-from hdfsd.transfer.packet_loss import SAMPLE_S, PacketLoss
-from hdfsd.transfer.tcp_state import discard_at_close, is_unacknowledged, sent_segments
-from hdfsd.wire.messages import Message, datanode, hdfs, hdfs_server
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.security.tokens.block_keys import DataNodeKeys, no_keys
+from hdfsd.protocol.transfer.packet_loss import SAMPLE_S, PacketLoss
+from hdfsd.protocol.transfer.tcp_state import discard_at_close, is_unacknowledged, sent_segments
+from hdfsd.protocol.wire.messages import Message, datanode, hdfs, hdfs_server
 
 M = TypeVar("M", bound=Message)
 log = logging.getLogger(__name__)

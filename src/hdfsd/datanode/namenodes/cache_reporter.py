@@ -8,8 +8,8 @@ from collections.abc import Awaitable, Callable
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.datanode.replicas.replica_cache import ReplicaCache
-from hdfsd.wire.integers import uint64
-from hdfsd.wire.messages import datanode
+from hdfsd.protocol.wire.integers import uint64
+from hdfsd.protocol.wire.messages import datanode
 
 log = logging.getLogger(__name__)
 Send = Callable[[datanode.CacheReportRequestProto], Awaitable[object]]

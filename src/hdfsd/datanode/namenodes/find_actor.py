@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from hdfsd.base.errors import IllegalArgument
 from hdfsd.base.ids import Address
 from hdfsd.datanode.namenodes.actor import Actor
-from hdfsd.transfer.hosts import HOSTS
+from hdfsd.protocol.transfer.hosts import HOSTS
 
 log = logging.getLogger(__name__)
 

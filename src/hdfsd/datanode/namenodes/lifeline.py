@@ -12,11 +12,11 @@ import logging
 from collections.abc import Callable
 
 from hdfsd.base.errors import HdfsdError
-from hdfsd.base.log_backoff import Absence
+from hdfsd.base.logs.log_backoff import Absence
+from hdfsd.base.ports.clock import Clock
 from hdfsd.datanode.replicas.activity import Activity
-from hdfsd.ports.clock import Clock
-from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.messages import datanode
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.messages import datanode
 
 log = logging.getLogger(__name__)
 METRIC = "Lifelines"

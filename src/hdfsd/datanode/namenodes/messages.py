@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 
 from hdfsd import HADOOP_VERSION
 from hdfsd.base import native
+from hdfsd.base.config.web_addresses import TlsAddress
 from hdfsd.base.errors import StorageError
 from hdfsd.base.ids import (
     DATANODE_LAYOUT_VERSION,
@@ -22,7 +23,6 @@ from hdfsd.base.ids import (
     GenStamp,
     NamespaceInfo,
 )
-from hdfsd.config.web_addresses import TlsAddress
 from hdfsd.datanode.namenodes.reporter import encode_report
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.columns import ReplicaListing
@@ -30,10 +30,10 @@ from hdfsd.datanode.replicas.dataset import StorageUsage
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.replica_cache import CacheUsage
 from hdfsd.datanode.replicas.volume_health import FailureSummary, VolumeFailure
-from hdfsd.security.tokens.block_keys import no_keys
-from hdfsd.wire.integers import int64, uint32, uint64
-from hdfsd.wire.messages import datanode, hdfs, hdfs_server
-from hdfsd.wire.storage_info import from_namespace_message
+from hdfsd.protocol.security.tokens.block_keys import no_keys
+from hdfsd.protocol.wire.integers import int64, uint32, uint64
+from hdfsd.protocol.wire.messages import datanode, hdfs, hdfs_server
+from hdfsd.protocol.wire.storage_info import from_namespace_message
 
 SOFTWARE_VERSION = HADOOP_VERSION
 """A NameNode compares this with dfs.namenode.min.supported.datanode.version."""

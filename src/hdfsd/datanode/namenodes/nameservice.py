@@ -23,10 +23,10 @@ from hdfsd.datanode.replicas.block_change import BlockChange
 from hdfsd.datanode.replicas.dataset import Copier, Dataset, Reconstructor
 from hdfsd.datanode.replicas.replica_cache import NoCache, ReplicaCache
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
-from hdfsd.security.tokens.block_keys import DataNodeKeys
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import datanode, hdfs, hdfs_server
-from hdfsd.wire.stop_notice import STOP_NOTICE
+from hdfsd.protocol.security.tokens.block_keys import DataNodeKeys
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import datanode, hdfs, hdfs_server
+from hdfsd.protocol.wire.stop_notice import STOP_NOTICE
 
 log = logging.getLogger(__name__)
 Command = datanode.DatanodeCommandProto

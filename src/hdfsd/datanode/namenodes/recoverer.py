@@ -15,6 +15,8 @@ from typing import Any, TypeVar
 
 from hdfsd.base.errors import HdfsdError, IOFault, RecoveryInProgress, RemoteFault
 from hdfsd.base.ids import Address, Block, BlockId, GenStamp
+from hdfsd.base.ports.network import Network
+from hdfsd.base.ports.randomness import Dice
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.replicas.dataset import Dataset
 from hdfsd.datanode.replicas.recovery import (
@@ -25,15 +27,13 @@ from hdfsd.datanode.replicas.recovery import (
     update_rounds,
 )
 from hdfsd.datanode.replicas.replica import IS_CORRUPT, NOT_LOADED, OLDER_STAMP
-from hdfsd.erasure.layout import layout_of
-from hdfsd.ports.network import Network
-from hdfsd.ports.randomness import Dice
-from hdfsd.rpc.client import ClientLimits, RpcClient
-from hdfsd.wire.integers import int64, uint64
-from hdfsd.wire.messages import datanode, hdfs, hdfs_server, inter_datanode
-from hdfsd.wire.own_fields import add_numbers, numbers_of
-from hdfsd.wire.replica_state import ReplicaState
-from hdfsd.wire.services import INTER_DATANODE_PROTOCOL
+from hdfsd.protocol.erasure.layout import layout_of
+from hdfsd.protocol.rpc.calling.client import ClientLimits, RpcClient
+from hdfsd.protocol.wire.integers import int64, uint64
+from hdfsd.protocol.wire.messages import datanode, hdfs, hdfs_server, inter_datanode
+from hdfsd.protocol.wire.own_fields import add_numbers, numbers_of
+from hdfsd.protocol.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.services import INTER_DATANODE_PROTOCOL
 
 T = TypeVar("T")
 log = logging.getLogger(__name__)

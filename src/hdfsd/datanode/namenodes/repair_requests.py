@@ -11,8 +11,8 @@ from contextlib import suppress
 from typing import Protocol
 
 from hdfsd.datanode.replicas.repair_pace import is_worth_asking
-from hdfsd.wire.messages import datanode
-from hdfsd.wire.repair_room import RepairRoom, invited_after_ms, offer_room
+from hdfsd.protocol.wire.messages import datanode
+from hdfsd.protocol.wire.repair_room import RepairRoom, invited_after_ms, offer_room
 
 POLL_MIN_S, POLL_MAX_S = 0.005, 0.1
 """The pauses between two looks at the running repairs. They grow while none of them ends."""

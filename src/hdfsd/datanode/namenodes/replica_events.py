@@ -11,11 +11,11 @@ import asyncio
 from collections import deque
 
 from hdfsd.base.ids import Block
+from hdfsd.base.ports.clock import Clock
 from hdfsd.datanode.namenodes.nameservice import Nameservice
 from hdfsd.datanode.replicas.block_change import RECEIVING_DELAY_MS, BlockChange, BlockStatus
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
-from hdfsd.ports.clock import Clock
-from hdfsd.wire.messages import hdfs
+from hdfsd.protocol.wire.messages import hdfs
 
 
 class EventLoopListener:

@@ -15,7 +15,7 @@ from hdfsd.base.ids import BlockId
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.columns import ReplicaListing
 from hdfsd.datanode.replicas.replica import Replica
-from hdfsd.wire.framing import varint
+from hdfsd.protocol.wire.framing import varint
 
 
 @dataclass(slots=True)

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Container, Sequence
 from dataclasses import replace
 
+from hdfsd.base.config.nameservices import NameNodeAddresses
+from hdfsd.base.config.shared_names import SharedName
 from hdfsd.base.ids import Address
-from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.config.shared_names import SharedName
-from hdfsd.ports.network import NO_HOST, Network
+from hdfsd.base.ports.network import NO_HOST, Network
 
 
 def has_shared_name(configured: Sequence[NameNodeAddresses]) -> bool:

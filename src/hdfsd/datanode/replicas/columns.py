@@ -12,7 +12,7 @@ from typing import cast
 from hdfsd.base.ids import BlockId, GenStamp
 from hdfsd.datanode.replicas.layout import directory_key
 from hdfsd.datanode.replicas.replica import NO_RECOVERY, Replica
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 Entry = tuple[BlockId, int, GenStamp, ReplicaState]
 """The id, length, generation stamp and state of a replica, as a full block report has them."""

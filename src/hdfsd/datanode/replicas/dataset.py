@@ -16,7 +16,7 @@ from hdfsd.datanode.replicas.block_change import BlockChange
 from hdfsd.datanode.replicas.columns import ReplicaListing
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
-from hdfsd.wire.messages import erasure_coding, hdfs
+from hdfsd.protocol.wire.messages import erasure_coding, hdfs
 
 CONCURRENT_RECOVERIES_MAX = 64
 """How many `start_recovery` calls may run at the same time; each may wait for a writer to end."""

@@ -11,9 +11,9 @@ import threading
 import time
 from collections.abc import Callable
 
-from hdfsd.config.replicas.outliers import OutlierSettings
+from hdfsd.base.config.replicas.outliers import OutlierSettings
 from hdfsd.datanode.replicas.outliers import Averages, find_outliers
-from hdfsd.wire.messages import datanode, hdfs
+from hdfsd.protocol.wire.messages import datanode, hdfs
 
 METADATA, READ, WRITE = "meanMetadataOpLatency", "meanReadIoLatency", "meanWriteIoLatency"
 """The fields of a report."""

@@ -12,7 +12,7 @@ from enum import Enum
 
 from hdfsd.base.ids import GenStamp
 from hdfsd.datanode.replicas.replica import Replica, preference
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 
 @dataclass(frozen=True, slots=True)

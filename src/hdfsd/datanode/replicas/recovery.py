@@ -21,8 +21,8 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import IOFault
 from hdfsd.base.ids import GenStamp
-from hdfsd.erasure.layout import Layout
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 
 @dataclass(frozen=True, slots=True)

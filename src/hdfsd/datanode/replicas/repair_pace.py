@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from math import inf
 
-from hdfsd.wire.repair_room import RepairRoom
+from hdfsd.protocol.wire.repair_room import RepairRoom
 
 BLOCK_COST_BYTES = 512 << 10
 """The bytes that each block counts as beside its own, for its connection, files and reports."""

@@ -13,7 +13,7 @@ from enum import Enum
 
 from hdfsd.base.errors import IOFault, RecoveryInProgress, RemoteFault, ReplicaNotFound
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 OLDER_STAMP = "replica.getGenerationStamp() < block.getGenerationStamp()"
 """Hadoop's words for a replica that is too old to take part in a recovery."""

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import defaultdict
 from weakref import WeakValueDictionary
 
+from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.ids import BlockId
-from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.datanode.replicas.columns import ReplicaColumns, ReplicaListing, fits_columns
 from hdfsd.datanode.replicas.layout import directory_key
 from hdfsd.datanode.replicas.replica import Replica

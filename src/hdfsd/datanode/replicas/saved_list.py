@@ -21,7 +21,7 @@ from hdfsd.base.ids import BlockId
 from hdfsd.datanode.replicas.columns import ReplicaColumns, ReplicaListing, fits_columns
 from hdfsd.datanode.replicas.layout import directory_key
 from hdfsd.datanode.replicas.replica import Replica
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 _VERSION = 1
 _HEADER = struct.Struct("=3q")

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
+from hdfsd.base.config.replicas.space import SpacePreference
 from hdfsd.base.errors import DiskOutOfSpace
-from hdfsd.config.replicas.space import SpacePreference
 
 RAM_DISK = "RAM_DISK"
 

@@ -11,8 +11,8 @@ from dataclasses import dataclass, replace
 
 from hdfsd.base.ids import Block
 from hdfsd.datanode.replicas.replica import Replica
-from hdfsd.wire.checksum import CRC_BYTES, META_HEADER_BYTES, ChunkChecksum
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.checksum import CRC_BYTES, META_HEADER_BYTES, ChunkChecksum
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 SECTOR_BYTES = 512
 """The largest piece that every disk writes atomically."""

@@ -7,7 +7,7 @@ import os
 import socket
 from contextlib import suppress
 
-from hdfsd.config.replicas.data_port import SOCKET_PATH_KEY, DomainSocketSettings
+from hdfsd.base.config.replicas.data_port import SOCKET_PATH_KEY, DomainSocketSettings
 from hdfsd.datanode.data_port.connection_threads import ConnectionThreads
 from hdfsd.datanode.data_port.xceiver import XceiverServer
 from hdfsd.datanode.short_circuit.operations import DomainOperations, DomainStream

@@ -16,10 +16,10 @@ import socket
 from collections.abc import Sequence
 from contextlib import ExitStack, closing, suppress
 
+from hdfsd.base.config.replicas.data_port import SOCKET_PATH_KEY
 from hdfsd.base.errors import InvalidRequest, IOFault, LinkError
 from hdfsd.base.ids import BlockId
 from hdfsd.base.twins import restated_in
-from hdfsd.config.replicas.data_port import SOCKET_PATH_KEY
 from hdfsd.datanode.data_port.local_operations import LocalOperations
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.activity import Activity
@@ -28,11 +28,11 @@ from hdfsd.datanode.short_circuit.slots import SegmentId, SlotId
 from hdfsd.datanode.transfer.peers import OPERATION_ERRORS, op_reply, reason_of
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.wire.checksum import META_VERSION
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import data_transfer
-from hdfsd.wire.packets import Status
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.checksum import META_VERSION
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import data_transfer
+from hdfsd.protocol.wire.packets import Status
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 

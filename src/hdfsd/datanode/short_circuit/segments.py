@@ -15,11 +15,11 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import IOFault
 from hdfsd.base.ids import BlockId
+from hdfsd.base.storage.memory_files import create_memory_file, seal_size
 from hdfsd.datanode.short_circuit.slots import SEGMENT_BYTES, ReplicaKey, SegmentId, SlotId, Slots
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.rpc.connection_budget import CONNECTIONS
-from hdfsd.storage.memory_files import create_memory_file, seal_size
-from hdfsd.transfer.threads import start_thread
+from hdfsd.protocol.rpc.connection_budget import CONNECTIONS
+from hdfsd.protocol.transfer.threads import start_thread
 
 SEGMENT_DESCRIPTORS = 2
 """The descriptors of one segment: its memory and its connection."""

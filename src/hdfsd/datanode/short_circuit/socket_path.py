@@ -12,8 +12,8 @@ import stat
 from contextlib import suppress
 from pathlib import PurePosixPath
 
+from hdfsd.base.config.replicas.data_port import SOCKET_PATH_KEY
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.replicas.data_port import SOCKET_PATH_KEY
 from hdfsd.datanode.data_port.xceiver import LISTEN_BACKLOG
 
 PATH_BYTES_MAX = 107

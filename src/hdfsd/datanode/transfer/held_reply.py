@@ -6,8 +6,8 @@ field `status`. Protobuf keeps the last value of a field, so the real reply at t
 
 from __future__ import annotations
 
-from hdfsd.wire.messages import data_transfer
-from hdfsd.wire.packets import delimited
+from hdfsd.protocol.wire.messages import data_transfer
+from hdfsd.protocol.wire.packets import delimited
 
 _LENGTH = b"\x80\x10"
 _LENGTH_BYTES = 2048

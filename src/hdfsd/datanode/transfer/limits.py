@@ -11,12 +11,12 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
+from hdfsd.base.config.replicas.data_port import LimitSettings
 from hdfsd.base.errors import IOFault
-from hdfsd.config.replicas.data_port import LimitSettings
 from hdfsd.datanode.replicas.activity import CLIENT_LATENCIES, Activity
 from hdfsd.datanode.replicas.repair_pace import BLOCK_COST_BYTES, RepairPace, repair_room
 from hdfsd.datanode.replicas.token_bucket import BURST_S, TokenBucket
-from hdfsd.wire.repair_room import RepairRoom
+from hdfsd.protocol.wire.repair_room import RepairRoom
 
 SLEEP_S = 0.2
 """The longest sleep, after which a waiting transfer notices an interruption or a new limit."""

@@ -12,10 +12,10 @@ from typing import Any
 
 from hdfsd.base.errors import InvalidToken
 from hdfsd.base.twins import restated_in
-from hdfsd.security.tokens.block_keys import DataNodeKeys
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.wire.messages import Message, data_transfer
-from hdfsd.wire.packets import Op, Status
+from hdfsd.protocol.security.tokens.block_keys import DataNodeKeys
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.wire.messages import Message, data_transfer
+from hdfsd.protocol.wire.packets import Op, Status
 
 
 @dataclass(frozen=True, slots=True)

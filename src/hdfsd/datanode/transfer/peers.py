@@ -9,10 +9,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 
+from hdfsd.base.config.settings.datanode import TransferSettings
 from hdfsd.base.errors import HdfsdError, RemoteFault
 from hdfsd.base.ids import Address, Block
 from hdfsd.base.tokens import Token
-from hdfsd.config.settings.datanode import TransferSettings
 from hdfsd.datanode.replicas.activity import Activity
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch
 from hdfsd.datanode.transfer.limits import Limits
@@ -20,14 +20,14 @@ from hdfsd.datanode.transfer.stalled_writes import StalledWrites
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.transfer.successors import Successors
 from hdfsd.datanode.transfer.waiting_writers import WaitingWriters
-from hdfsd.security.tokens.block_keys import DataNodeKeys
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.security.tokens.encoding import to_proto
-from hdfsd.transfer.handshake import credentials_for
-from hdfsd.transfer.stream import OnSocket
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.messages import data_transfer, hdfs, security
-from hdfsd.wire.packets import CONGESTED, NOT_SLOW, SLOW, UNCONGESTED
+from hdfsd.protocol.security.tokens.block_keys import DataNodeKeys
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.security.tokens.encoding import to_proto
+from hdfsd.protocol.transfer.handshake import credentials_for
+from hdfsd.protocol.transfer.stream import OnSocket
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.messages import data_transfer, hdfs, security
+from hdfsd.protocol.wire.packets import CONGESTED, NOT_SLOW, SLOW, UNCONGESTED
 
 OPERATION_ERRORS = (HdfsdError, OSError)
 """Errors that an operation may raise without a defect in the code."""

@@ -14,7 +14,7 @@ from hdfsd.base.errors import IOFault, LinkError
 from hdfsd.datanode.transfer.peers import Peers
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.security.tokens.block_keys import DataNodeKeys, KeyChecks, KeysByPool
+from hdfsd.protocol.security.tokens.block_keys import DataNodeKeys, KeyChecks, KeysByPool
 
 POLL_S = 0.1
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from hdfsd.wire.packets import packet_header
+from hdfsd.protocol.wire.packets import packet_header
 
 PACKET_BYTES = 64 << 10
 """Hadoop's size of a packet. Java's client keeps a whole packet in memory for each open stream, and

@@ -21,10 +21,10 @@ from hdfsd.datanode.transfer.limits import Throttle
 from hdfsd.datanode.transfer.read_packets import PACKET_BYTES, ReadPackets
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.store import ReplicaSnapshot
-from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
-from hdfsd.wire.framing import varint
-from hdfsd.wire.messages import data_transfer
-from hdfsd.wire.packets import Status, delimited
+from hdfsd.protocol.wire.checksum import ChecksumType, ChunkChecksum
+from hdfsd.protocol.wire.framing import varint
+from hdfsd.protocol.wire.messages import data_transfer
+from hdfsd.protocol.wire.packets import Status, delimited
 
 SEND_BUFFER_BYTES = 256 << 10
 """The data that Python handles at a time. It stays in the processor's cache meanwhile."""

@@ -9,8 +9,8 @@ from hdfsd.base import native
 from hdfsd.base.errors import LinkError
 from hdfsd.datanode.replicas.volume_health import is_read_failure
 from hdfsd.datanode.transfer.read_packets import ReadPackets
-from hdfsd.transfer import stream
-from hdfsd.transfer.channels import UnprovenChannel, timeval
+from hdfsd.protocol.transfer import stream
+from hdfsd.protocol.transfer.channels import UnprovenChannel, timeval
 
 
 class ReplicaStream(stream.Stream):

@@ -20,14 +20,14 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 
+from hdfsd.base.config.silence import PIPELINE_KEY
 from hdfsd.base.errors import one_error
 from hdfsd.base.ids import Address
-from hdfsd.config.silence import PIPELINE_KEY
+from hdfsd.base.ports.network import Network
 from hdfsd.datanode.transfer.witnesses import Witnesses
-from hdfsd.ports.network import Network
-from hdfsd.transfer.packet_loss import SAMPLE_S, PacketLoss
-from hdfsd.transfer.probes import answers
-from hdfsd.transfer.tcp_state import is_unacknowledged, sent_segments
+from hdfsd.protocol.transfer.packet_loss import SAMPLE_S, PacketLoss
+from hdfsd.protocol.transfer.probes import answers
+from hdfsd.protocol.transfer.tcp_state import is_unacknowledged, sent_segments
 
 log = logging.getLogger(__name__)
 CHECKS_PER_TIMEOUT = 20

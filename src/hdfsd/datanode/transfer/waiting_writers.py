@@ -21,8 +21,8 @@ from contextlib import contextmanager, suppress
 from hdfsd.base.errors import LinkError
 from hdfsd.datanode.transfer.held_reply import HeldReply
 from hdfsd.datanode.transfer.stream import ReplicaStream
-from hdfsd.wire.messages import data_transfer
-from hdfsd.wire.packets import HEARTBEAT_SEQNO, Status, ack_message
+from hdfsd.protocol.wire.messages import data_transfer
+from hdfsd.protocol.wire.packets import HEARTBEAT_SEQNO, Status, ack_message
 
 INTERVAL_S = 1.5
 """A writer gets its first heartbeat within two intervals. Java waits for more than 5 s."""

@@ -13,8 +13,8 @@ from contextlib import suppress
 
 from hdfsd.base.errors import ConnectFailed
 from hdfsd.base.ids import Address
-from hdfsd.ports.network import Network
-from hdfsd.transfer.probes import any_machine_answers
+from hdfsd.base.ports.network import Network
+from hdfsd.protocol.transfer.probes import any_machine_answers
 
 CONNECT_MS = 2_000
 PAUSE_S, SURVEY_ROUNDS = 2, 30

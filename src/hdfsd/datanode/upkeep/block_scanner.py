@@ -23,8 +23,8 @@ from hdfsd.datanode.replicas.dataset import ScanCounts
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.scan_cursor import ScanCursor
 from hdfsd.datanode.volumes.store import ReplicaSnapshot, Store
-from hdfsd.transfer.threads import AnyThread, start_thread
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.transfer.threads import AnyThread, start_thread
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 PIECE_BYTES = 1 << 20

@@ -20,8 +20,8 @@ from hdfsd.datanode.replicas.layout import directory_key
 from hdfsd.datanode.replicas.reconcile import BlockFiles, ReconcileAction, Reconciliation, compare
 from hdfsd.datanode.replicas.volume_health import is_read_failure
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.transfer.threads import ThreadPool, start_thread
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.transfer.threads import ThreadPool, start_thread
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 SECOND_MS = 1_000

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.saved_list import SavedList
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.transfer.threads import start_thread
+from hdfsd.protocol.transfer.threads import start_thread
 
 log = logging.getLogger(__name__)
 SAVE_S = 5.0

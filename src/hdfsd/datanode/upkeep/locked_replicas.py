@@ -12,16 +12,16 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
+from hdfsd.base.config.replicas.caching import BlockCacheSettings
 from hdfsd.base.errors import ConfigError, CorruptData, HdfsdError
 from hdfsd.base.ids import BlockId
-from hdfsd.config.replicas.caching import BlockCacheSettings
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.replica_cache import CacheUsage, NoCache
 from hdfsd.datanode.upkeep.locked_memory import LockedFile, memory_limit, whole_pages
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.transfer.threads import ThreadPool, start_thread
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.transfer.threads import ThreadPool, start_thread
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 CAPACITY_KEY = "dfs.datanode.max.locked.memory"

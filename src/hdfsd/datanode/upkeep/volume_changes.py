@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+from hdfsd.base.config.settings.datanode import DataDirectory
 from hdfsd.base.errors import CorruptData, StorageError
-from hdfsd.config.settings.datanode import DataDirectory
+from hdfsd.base.storage.expected_mounts import record_mounts, refuse_unmounted
 from hdfsd.datanode.disk.volume import LockDirectory, Volume
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.storage.expected_mounts import record_mounts, refuse_unmounted
 
 
 class VolumeChanges:

@@ -17,7 +17,7 @@ from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.hang_rules import WATCH_S
 from hdfsd.datanode.replicas.volume_health import is_read_failure
 from hdfsd.datanode.volumes.store import Store
-from hdfsd.transfer.threads import start_thread
+from hdfsd.protocol.transfer.threads import start_thread
 
 log = logging.getLogger(__name__)
 PERIOD_MS_MIN = 1_000

@@ -10,7 +10,7 @@ from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.dataset import ReplicaListener
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.volumes.replica_map import ReplicaMap
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 

@@ -22,8 +22,8 @@ from hdfsd.datanode.replicas.reconcile import ReconcileAction, judge_duplicate
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.volume_health import is_read_failure
 from hdfsd.datanode.volumes.replica_map import ReplicaMap, delete_files
-from hdfsd.transfer.threads import start_thread
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.transfer.threads import start_thread
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 RETRY_S = 5.0

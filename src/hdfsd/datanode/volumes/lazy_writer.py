@@ -12,9 +12,9 @@ import os
 import threading
 from dataclasses import dataclass, replace
 
+from hdfsd.base.config.replicas.volumes import MemorySettings
 from hdfsd.base.errors import DiskOutOfSpace, HdfsdError, IOFault
 from hdfsd.base.ids import BlockId
-from hdfsd.config.replicas.volumes import MemorySettings
 from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.dataset import ReplicaListener
@@ -24,7 +24,7 @@ from hdfsd.datanode.replicas.space import RAM_DISK, Reservation
 from hdfsd.datanode.volumes.replica_map import ReplicaMap, bytes_of, delete_files
 from hdfsd.datanode.volumes.replica_moves import ReplicaMoves
 from hdfsd.datanode.volumes.volume_list import VolumeList
-from hdfsd.transfer.threads import start_thread
+from hdfsd.protocol.transfer.threads import start_thread
 
 log = logging.getLogger(__name__)
 

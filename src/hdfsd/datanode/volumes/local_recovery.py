@@ -31,7 +31,7 @@ from hdfsd.datanode.replicas.torn_writes import VerifiedPrefix, damage_of, is_cu
 from hdfsd.datanode.volumes.corrupt_replicas import CorruptReplicas
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas
 from hdfsd.datanode.volumes.replica_map import ReplicaMap, delete_files
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 
 class LocalRecovery:

@@ -43,8 +43,8 @@ from hdfsd.datanode.replicas.replica import (
 from hdfsd.datanode.replicas.space import RAM_DISK, Reservation
 from hdfsd.datanode.volumes.replica_map import ReplicaMap, delete_files
 from hdfsd.datanode.volumes.volume_list import VolumeList
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 

@@ -18,9 +18,9 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import replace
 
+from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.errors import CorruptData, IOFault, ReplicaNotFound
 from hdfsd.base.ids import Block, BlockId
-from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.datanode.disk.replica_files import ReplicaFiles
 from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.activity import Activity
@@ -30,8 +30,8 @@ from hdfsd.datanode.replicas.replica import Replica, outlives_order, preference
 from hdfsd.datanode.replicas.replica_table import ReplicaTable
 from hdfsd.datanode.replicas.reread_schedule import RereadSchedule
 from hdfsd.datanode.volumes.ram_disk_counts import RamDiskCounts
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 _USUAL_CHECKSUM = ChunkChecksum()

@@ -18,12 +18,12 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TypeVar
 
+from hdfsd.base.config.replicas.space import PlacementSettings
+from hdfsd.base.config.replicas.volumes import MemorySettings
+from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.errors import CorruptData, HdfsdError, IOFault, ReplicaNotFound, StorageError
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo
 from hdfsd.base.twins import restated_in
-from hdfsd.config.replicas.space import PlacementSettings
-from hdfsd.config.replicas.volumes import MemorySettings
-from hdfsd.config.sizes import ORDINARY, Sizes
 from hdfsd.datanode.disk.disk_calls import DiskHangs
 from hdfsd.datanode.disk.disk_hang import lock_or_exit
 from hdfsd.datanode.disk.pool_deletion import delete_pool
@@ -49,8 +49,8 @@ from hdfsd.datanode.volumes.open_replicas import OpenReplicas, Writer
 from hdfsd.datanode.volumes.replica_map import ReplicaMap, delete_files
 from hdfsd.datanode.volumes.replica_moves import ReplicaMoves
 from hdfsd.datanode.volumes.volume_list import VolumeList
-from hdfsd.transfer.threads import ThreadPool, start_thread
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.transfer.threads import ThreadPool, start_thread
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 T = TypeVar("T")

@@ -13,10 +13,11 @@ import time
 import uuid
 from collections.abc import Callable, Iterator, Sequence
 
+from hdfsd.base.config.replicas.space import PlacementSettings
+from hdfsd.base.config.settings.datanode import DataDirectory
 from hdfsd.base.errors import DiskOutOfSpace, StorageError
 from hdfsd.base.ids import Block
-from hdfsd.config.replicas.space import PlacementSettings
-from hdfsd.config.settings.datanode import DataDirectory
+from hdfsd.base.storage.expected_mounts import record_mounts, refuse_unmounted
 from hdfsd.datanode.disk.volume import LockDirectory, Volume
 from hdfsd.datanode.replicas.dataset import StorageUsage
 from hdfsd.datanode.replicas.replica import Replica
@@ -28,7 +29,6 @@ from hdfsd.datanode.replicas.space import (
     preferred_volumes,
 )
 from hdfsd.datanode.replicas.volume_health import VolumeFailure, too_many_failed
-from hdfsd.storage.expected_mounts import record_mounts, refuse_unmounted
 
 log = logging.getLogger(__name__)
 DISK = "DISK"

@@ -38,11 +38,11 @@ from hdfsd.datanode.transfer.waiting_writers import DueReply, OwedSince, is_from
 from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas, Restarting, Writer
 from hdfsd.datanode.writes.native_relay import FirstRun
 from hdfsd.datanode.writes.receiver import BlockReceiver
-from hdfsd.transfer.handshake import STALE_CREDENTIALS
-from hdfsd.transfer.probes import is_refusal
-from hdfsd.transfer.tcp_reset import reset
-from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import (
+from hdfsd.protocol.transfer.handshake import STALE_CREDENTIALS
+from hdfsd.protocol.transfer.probes import is_refusal
+from hdfsd.protocol.transfer.tcp_reset import reset
+from hdfsd.protocol.wire.messages import data_transfer, hdfs
+from hdfsd.protocol.wire.packets import (
     NOTICE_SEQNO,
     Op,
     Stage,

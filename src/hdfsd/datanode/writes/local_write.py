@@ -19,8 +19,8 @@ from hdfsd.datanode.volumes.open_replicas import OpenReplicas
 from hdfsd.datanode.writes.block_write import BlockWrite
 from hdfsd.datanode.writes.packet_responder import PacketResponder
 from hdfsd.datanode.writes.packet_writer import PacketWriter
-from hdfsd.wire.messages import data_transfer
-from hdfsd.wire.packets import Ack, Op, scan_acks, scan_packet
+from hdfsd.protocol.wire.messages import data_transfer
+from hdfsd.protocol.wire.packets import Ack, Op, scan_acks, scan_packet
 
 INTERRUPTED = "the writer was interrupted"
 

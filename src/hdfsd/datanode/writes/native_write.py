@@ -23,8 +23,8 @@ from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas
 from hdfsd.datanode.writes.block_write import BlockWrite
 from hdfsd.datanode.writes.native_relay import Outcome, make_run
 from hdfsd.datanode.writes.packet_responder import PacketResponder
-from hdfsd.wire.messages import data_transfer
-from hdfsd.wire.packets import Op, Status, parse
+from hdfsd.protocol.wire.messages import data_transfer
+from hdfsd.protocol.wire.packets import Op, Status, parse
 
 
 def is_ordinary(new: native.extension.NewBlock, peers: Peers) -> bool:

@@ -17,8 +17,8 @@ from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas
 from hdfsd.datanode.writes.native_relay import Outcome, new_run, relay
 from hdfsd.datanode.writes.pipeline import Acknowledgement, Hop, WrittenPacket
-from hdfsd.wire.packets import ack_message, message_bounds
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.packets import ack_message, message_bounds
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
 

@@ -13,8 +13,8 @@ from hdfsd.base.errors import HdfsdError, PeerError
 from hdfsd.base.twins import restated_in
 from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas
 from hdfsd.datanode.writes.pipeline import WriteMode, WrittenPacket, plan_write
-from hdfsd.wire.checksum import BytesLike, ChunkChecksum
-from hdfsd.wire.packets import Packet
+from hdfsd.protocol.wire.checksum import BytesLike, ChunkChecksum
+from hdfsd.protocol.wire.packets import Packet
 
 
 class BadChecksum(HdfsdError):

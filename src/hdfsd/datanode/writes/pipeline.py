@@ -23,8 +23,8 @@ from typing import NamedTuple
 
 from hdfsd.base.errors import PeerError
 from hdfsd.base.twins import restated_in
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.packets import NOTICE_SEQNO, Ack, Packet, Status
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.packets import NOTICE_SEQNO, Ack, Packet, Status
 
 # These are plain integers because the protobuf module looks up the name of a value at every use.
 SUCCESS, ERROR = int(Status.SUCCESS), int(Status.ERROR)

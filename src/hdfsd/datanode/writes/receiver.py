@@ -19,8 +19,14 @@ from hdfsd.datanode.volumes.open_replicas import OpenReplica, OpenReplicas
 from hdfsd.datanode.writes.native_relay import FirstRun, Outcome
 from hdfsd.datanode.writes.packet_responder import PacketResponder
 from hdfsd.datanode.writes.packet_writer import BadChecksum, PacketWriter
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.packets import PACKET_BYTES_MAX, Packet, Status, packet_bytes_wanted, scan_packet
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.packets import (
+    PACKET_BYTES_MAX,
+    Packet,
+    Status,
+    packet_bytes_wanted,
+    scan_packet,
+)
 
 WAIT_S_MAX = 3600
 

@@ -15,11 +15,11 @@ from dataclasses import dataclass, replace
 
 from hdfsd.base.errors import ConnectFailed, HdfsdError, LinkError, OutcomeUnknown, StorageError
 from hdfsd.base.ids import Address
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.coordination import Breadcrumb, LockView, SessionState
+from hdfsd.base.ports.lease_store import LeaseStore, Record, Stored
+from hdfsd.base.ports.randomness import Dice
 from hdfsd.failover.leases.observer import READS_PER_LEASE, LeaseObserver
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.coordination import Breadcrumb, LockView, SessionState
-from hdfsd.ports.lease_store import LeaseStore, Record, Stored
-from hdfsd.ports.randomness import Dice
 
 log = logging.getLogger(__name__)
 

@@ -18,8 +18,8 @@ from collections import deque
 from dataclasses import replace
 
 from hdfsd.base.errors import OutcomeUnknown
-from hdfsd.ports.coordination import Breadcrumb
-from hdfsd.ports.lease_store import Holder, Record, Stored
+from hdfsd.base.ports.coordination import Breadcrumb
+from hdfsd.base.ports.lease_store import Holder, Record, Stored
 
 READS_PER_LEASE = 4
 """The number of reads, and of renewals, in the duration of a lease."""

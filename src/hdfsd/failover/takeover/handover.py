@@ -13,16 +13,16 @@ import logging
 from collections import deque
 from typing import Any, Protocol
 
+from hdfsd.base.config.nameservices import NameNodeAddresses
 from hdfsd.base.errors import HdfsdError, LinkError
-from hdfsd.config.nameservices import NameNodeAddresses
+from hdfsd.base.ports.clock import Clock
 from hdfsd.failover.calls import Clients
 from hdfsd.failover.elector import ElectionState
 from hdfsd.failover.takeover import loss_rule
 from hdfsd.failover.takeover.probe import first_answer
 from hdfsd.failover.takeover.watch import HolderWatch
 from hdfsd.failover.timeline import Timeline
-from hdfsd.ports.clock import Clock
-from hdfsd.wire.extension_ids import HAND_OVER
+from hdfsd.protocol.wire.extension_ids import HAND_OVER
 
 log = logging.getLogger(__name__)
 

@@ -12,7 +12,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
-from hdfsd.quorum.voters import majority
+from hdfsd.journal.rules.voters import majority
 
 SURVEY_ATTEMPTS = 40
 LOSSY_MIN = 12

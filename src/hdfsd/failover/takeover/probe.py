@@ -9,10 +9,10 @@ from typing import NamedTuple, TypeVar
 
 from hdfsd.base.errors import ConnectFailed
 from hdfsd.base.ids import Address
+from hdfsd.base.ports.network import Network, look_up
 from hdfsd.failover.calls import reach
 from hdfsd.failover.causes import is_from_running_machine
 from hdfsd.failover.takeover.loss_rule import PathSurvey
-from hdfsd.ports.network import Network, look_up
 
 T = TypeVar("T")
 

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from hdfsd.base.config.nameservices import NameNodeAddresses
 from hdfsd.base.errors import HdfsdError, RemoteFault
-from hdfsd.config.nameservices import NameNodeAddresses
 from hdfsd.failover.calls import Clients
 from hdfsd.failover.delayed_candidate import obstacle_of, status_of
-from hdfsd.wire.extension_ids import FITNESS
+from hdfsd.protocol.wire.extension_ids import FITNESS
 
 FITNESS_MS = 800
 """The time limit for a standby's answer, which includes its own question to the JournalNodes."""

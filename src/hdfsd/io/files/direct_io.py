@@ -14,9 +14,9 @@ import mmap
 import os
 from time import perf_counter
 
+from hdfsd.base.ports.disk import BytesLike
 from hdfsd.io.files.disk import RealDisk, RealFile, SyncPace
 from hdfsd.io.files.worker import Worker
-from hdfsd.ports.disk import BytesLike
 
 BLOCK_BYTES = 4096
 """The alignment for O_DIRECT. No common file system or device has larger blocks."""

@@ -24,11 +24,11 @@ from time import perf_counter
 from typing import TypeVar
 
 from hdfsd.base.errors import StorageError
+from hdfsd.base.ports.disk import SPARE_BYTES, BytesLike
+from hdfsd.base.storage.directory_sync import sync_directory
+from hdfsd.base.storage.expected_mounts import is_read_only
 from hdfsd.io.files.queued_file import QueuedFile
 from hdfsd.io.files.worker import Worker
-from hdfsd.ports.disk import SPARE_BYTES, BytesLike
-from hdfsd.storage.directory_sync import sync_directory
-from hdfsd.storage.expected_mounts import is_read_only
 
 T = TypeVar("T")
 

@@ -8,8 +8,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 
+from hdfsd.base.ports.disk import AppendFile, BytesLike
 from hdfsd.io.files.worker import Worker
-from hdfsd.ports.disk import AppendFile, BytesLike
 
 BACKLOG_BYTES_MAX = 256 << 20
 GATHER_S = 0.005

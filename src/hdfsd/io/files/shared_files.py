@@ -16,9 +16,9 @@ import socket
 from collections import deque
 from typing import Any
 
+from hdfsd.base.ports.shared_files import Step
 from hdfsd.io.child_module import start_child
 from hdfsd.io.files.shared_steps import HEAD, pack_request
-from hdfsd.ports.shared_files import Step
 
 LATE_ANSWER_S = 0.2
 """How long to wait after the time limit for an answer that arrived while this process itself was

@@ -18,8 +18,8 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any, TypeVar, get_args
 
-from hdfsd.ports import shared_files as steps
-from hdfsd.storage.directory_sync import open_directory, sync_directory
+from hdfsd.base.ports import shared_files as steps
+from hdfsd.base.storage.directory_sync import open_directory, sync_directory
 
 T = TypeVar("T")
 

@@ -14,7 +14,7 @@ from queue import SimpleQueue
 from time import monotonic
 from typing import Any, NamedTuple, TypeVar
 
-from hdfsd.transfer.threads import AnyThread, start_thread
+from hdfsd.protocol.transfer.threads import AnyThread, start_thread
 
 T = TypeVar("T")
 

@@ -19,9 +19,9 @@ from typing import Any
 
 from aiohttp import web
 
-from hdfsd.config.http.http_limits import HttpLimits
-from hdfsd.rpc.connection_age import age_ns
-from hdfsd.rpc.connection_budget import CONNECTIONS
+from hdfsd.base.config.http.http_limits import HttpLimits
+from hdfsd.protocol.rpc.connection_budget import CONNECTIONS
+from hdfsd.protocol.rpc.late_calls.connection_age import age_ns
 
 log = logging.getLogger(__name__)
 

@@ -19,8 +19,8 @@ from aiohttp.connector import Connection
 
 from hdfsd.io import resolver
 from hdfsd.io.tcp_links import find_probe, watch_link
-from hdfsd.transfer.hosts import family_of
-from hdfsd.transfer.link_renewal import connect_promptly
+from hdfsd.protocol.transfer.hosts import family_of
+from hdfsd.protocol.transfer.link_renewal import connect_promptly
 
 _NEVER_RESET = "/imagetransfer"
 """The transfer of an image would start from the beginning, which takes longer than the back-off."""

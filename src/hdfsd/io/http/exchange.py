@@ -16,9 +16,7 @@ from aiohttp.http_exceptions import HttpProcessingError
 
 from hdfsd.base.errors import DeadlineExceeded, HdfsdError, OutcomeUnknown
 from hdfsd.base.ids import unmapped
-from hdfsd.io.http.connections import unread_bytes
-from hdfsd.io.http.direct_body import DIRECT_BYTES_MIN, DirectBody
-from hdfsd.ports.http import (
+from hdfsd.base.ports.http import (
     FileBody,
     Handler,
     HttpRequest,
@@ -26,6 +24,8 @@ from hdfsd.ports.http import (
     StreamBody,
     first_values,
 )
+from hdfsd.io.http.connections import unread_bytes
+from hdfsd.io.http.direct_body import DIRECT_BYTES_MIN, DirectBody
 
 log = logging.getLogger(__name__)
 

@@ -6,16 +6,16 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from hdfsd.base.config.nameservices import WILDCARDS
 from hdfsd.base.errors import KerberosFailed
-from hdfsd.config.nameservices import WILDCARDS
 from hdfsd.io import resolver
-from hdfsd.security.kerberos.causes import Cause, cause_of
-from hdfsd.security.signed_cookie import NAME, cookie_in, fits_in_cookie
-from hdfsd.security.spnego import SERVICE, negotiate_header, negotiate_token
+from hdfsd.protocol.security.kerberos.causes import Cause, cause_of
+from hdfsd.protocol.security.signed_cookie import NAME, cookie_in, fits_in_cookie
+from hdfsd.protocol.security.spnego import SERVICE, negotiate_header, negotiate_token
 
 if TYPE_CHECKING:
+    from hdfsd.base.ports.login import KerberosContext
     from hdfsd.io.security.login import RealLogin
-    from hdfsd.ports.login import KerberosContext
 
 UNAUTHORIZED, FORBIDDEN = 401, 403
 

@@ -9,7 +9,7 @@ from aiohttp import web, web_protocol
 from aiohttp.http_exceptions import BadHttpMessage, HttpProcessingError, InvalidHeader
 from aiohttp.http_parser import HttpRequestParserPy
 
-from hdfsd.security.spnego import without_secrets
+from hdfsd.protocol.security.spnego import without_secrets
 
 TLS_HANDSHAKE = b"\x16"
 """The first byte that a client of TLS sends."""

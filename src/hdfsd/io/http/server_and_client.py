@@ -13,6 +13,9 @@ from urllib.parse import urlsplit
 import aiohttp
 from aiohttp import web
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.http.http_limits import DEFAULT_LIMITS, HttpLimits
+from hdfsd.base.config.web_addresses import TlsAddress
 from hdfsd.base.errors import (
     ConfigError,
     ConnectFailed,
@@ -21,9 +24,7 @@ from hdfsd.base.errors import (
     OutcomeUnknown,
 )
 from hdfsd.base.ids import Address
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.http.http_limits import DEFAULT_LIMITS, HttpLimits
-from hdfsd.config.web_addresses import TlsAddress
+from hdfsd.base.ports.http import TOKEN_HEADER, Handler
 from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.io.http.connections import Connections
 from hdfsd.io.http.connector import ClosingConnector
@@ -34,9 +35,8 @@ from hdfsd.io.http.spare_port import reclaimed
 from hdfsd.io.listening import listen_at
 from hdfsd.io.security.login import RealLogin, client_login
 from hdfsd.io.security.web_tls import ClientTls, CurrentContext
-from hdfsd.ports.http import TOKEN_HEADER, Handler
-from hdfsd.security.kerberos.causes import explained
-from hdfsd.security.spnego import negotiate_offer, without_secrets
+from hdfsd.protocol.security.kerberos.causes import explained
+from hdfsd.protocol.security.spnego import negotiate_offer, without_secrets
 
 log = logging.getLogger(__name__)
 

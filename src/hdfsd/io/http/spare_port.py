@@ -23,7 +23,7 @@ from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
 
 if TYPE_CHECKING:
-    from hdfsd.ports.http import Handler, HttpListener, HttpServer
+    from hdfsd.base.ports.http import Handler, HttpListener, HttpServer
 
 log = logging.getLogger(__name__)
 

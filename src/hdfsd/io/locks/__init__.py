@@ -1,1 +1,1 @@
-"""Adapter. The election lock, in ZooKeeper, etcd, Kubernetes or a file. Read `choose` first."""
+"""Adapter. The election lock, in ZooKeeper, etcd, Kubernetes or a file. Read `etcd` first."""

@@ -18,14 +18,14 @@ from dataclasses import replace
 from http import HTTPStatus
 from typing import Any
 
+from hdfsd.base.config.settings.locks import ETCD_KEY, PASSWORD_KEY, USER_KEY
 from hdfsd.base.errors import ConfigError, LinkError, OutcomeUnknown, StorageError
 from hdfsd.base.ids import Address
-from hdfsd.config.settings.locks import ETCD_KEY, PASSWORD_KEY, USER_KEY
+from hdfsd.base.ports.lease_store import Holder, Record, Stored
 from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.io.locks.file import BREADCRUMB_NAME, LOCK_NAME
 from hdfsd.io.locks.json_servers import Answer, JsonServers, expected_format
 from hdfsd.io.security import attempts
-from hdfsd.ports.lease_store import Holder, Record, Stored
 
 _STALE_TOKEN = ("invalid auth token", "revision of auth store is old")
 _AUTHENTICATE = "/v3/auth/authenticate"

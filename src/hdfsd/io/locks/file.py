@@ -24,10 +24,10 @@ from functools import partial
 from pathlib import Path
 
 from hdfsd.base.errors import ConnectFailed, CorruptData, HdfsdError, OutcomeUnknown, StorageError
+from hdfsd.base.ports.coordination import Breadcrumb, LockView, SessionState
 from hdfsd.io.files.worker import Worker
 from hdfsd.io.locks.file_renewals import last_renewal, renew
-from hdfsd.ports.coordination import Breadcrumb, LockView, SessionState
-from hdfsd.transfer.threads import AnyThread, start_thread
+from hdfsd.protocol.transfer.threads import AnyThread, start_thread
 
 log = logging.getLogger(__name__)
 

@@ -21,8 +21,8 @@ from typing import Any
 
 from hdfsd.base.errors import OutcomeUnknown, StorageError
 from hdfsd.base.ids import Address
+from hdfsd.base.ports.lease_store import Holder, Record, Stored
 from hdfsd.io.locks.json_servers import Answer, JsonServers, expected_format
-from hdfsd.ports.lease_store import Holder, Record, Stored
 
 API = "coordination.k8s.io/v1"
 STAMP, LOCK, RENEWAL = "hdfsd/stamp", "hdfsd/lock", "hdfsd/renewal"

@@ -6,9 +6,8 @@ import os
 from collections.abc import Mapping
 from pathlib import Path
 
-from hdfsd.base.errors import ConfigError
-from hdfsd.config.protection.tls import KeyFile
-from hdfsd.config.settings.locks import (
+from hdfsd.base.config.protection.tls import KeyFile
+from hdfsd.base.config.settings.locks import (
     ACCOUNT_KEY,
     API_SERVERS_KEY,
     PASSWORD_KEY,
@@ -17,13 +16,14 @@ from hdfsd.config.settings.locks import (
     KubernetesSettings,
     LeaseSettings,
 )
+from hdfsd.base.errors import ConfigError
+from hdfsd.base.ports.lease_store import LeaseStore
 from hdfsd.io.locks.etcd import EtcdStore
 from hdfsd.io.locks.json_servers import JsonServers
 from hdfsd.io.locks.kubernetes import KubernetesStore
 from hdfsd.io.locks.kubernetes_service import KubernetesService
 from hdfsd.io.security.credentials import resolved, secret
 from hdfsd.io.security.tls_stores import trusting_context
-from hdfsd.ports.lease_store import LeaseStore
 
 ATTEMPTS_PER_LEASE = 5
 """A server gets this part of a lease's duration to answer, so that the holder can reach another

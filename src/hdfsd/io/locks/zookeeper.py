@@ -27,18 +27,24 @@ from kazoo import exceptions as zk
 from kazoo.client import KazooClient
 from kazoo.protocol.states import EventType, WatchedEvent
 
+from hdfsd.base.config.nameservices import ZOOKEEPER_PORT
+from hdfsd.base.config.protection.znode_owners import ZnodeOwners
 from hdfsd.base.errors import HdfsdError, OutcomeUnknown, StorageError
 from hdfsd.base.ids import Address
-from hdfsd.config.nameservices import ZOOKEEPER_PORT
-from hdfsd.config.protection.znode_owners import ZnodeOwners
+from hdfsd.base.ports.coordination import (
+    Breadcrumb,
+    ElectionCopy,
+    ElectionLost,
+    LockView,
+    SessionState,
+)
+from hdfsd.base.ports.znode_acl import Credential, ZnodeAclEntry
 from hdfsd.io.locks.zookeeper_copies import BREADCRUMB_NAME, LOCK_NAME, ElectionZnodes
 from hdfsd.io.zookeeper.closing import OwnedZnodes, acl_at, in_background, to_kazoo
 from hdfsd.io.zookeeper.format import format_znode
 from hdfsd.io.zookeeper.sasl import ZooKeeperLogin
 from hdfsd.io.zookeeper.session import call_in_loop, in_thread
-from hdfsd.ports.coordination import Breadcrumb, ElectionCopy, ElectionLost, LockView, SessionState
-from hdfsd.ports.znode_acl import Credential, ZnodeAclEntry
-from hdfsd.security.znode_access import is_closed
+from hdfsd.protocol.security.znode_access import is_closed
 
 __all__ = ["BREADCRUMB_NAME", "LOCK_NAME", "ZooKeeperCoordination"]
 

@@ -18,9 +18,9 @@ from kazoo.client import TransactionRequest
 from kazoo.security import ACL
 
 from hdfsd.base.errors import StorageError
+from hdfsd.base.ports.coordination import ElectionCopy
 from hdfsd.io.zookeeper.closing import OwnedZnodes, to_kazoo
 from hdfsd.io.zookeeper.session import ZooKeeperSession, committed
-from hdfsd.ports.coordination import ElectionCopy
 
 LOCK_NAME = "ActiveStandbyElectorLock"
 BREADCRUMB_NAME = "ActiveBreadCrumb"

@@ -7,11 +7,11 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.audit import BACKUPS_KEY, FILE_BYTES_KEY, LOGGER_KEY, AuditSettings
 from hdfsd.base.errors import ConfigError
-from hdfsd.base.java_options import COMMAND_VARIABLE
-from hdfsd.base.logger_names import AUDIT, parse_level
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.audit import BACKUPS_KEY, FILE_BYTES_KEY, LOGGER_KEY, AuditSettings
+from hdfsd.base.java.java_options import COMMAND_VARIABLE
+from hdfsd.base.logs.logger_names import AUDIT, parse_level
 from hdfsd.io.java_properties import java_properties
 from hdfsd.io.process.audit_writer import AuditWriter
 from hdfsd.io.process.logs import add_log_file, copy_to_log

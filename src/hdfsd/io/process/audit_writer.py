@@ -12,7 +12,7 @@ import threading
 from collections.abc import Callable, Sequence
 from time import localtime, monotonic, strftime, time_ns
 
-from hdfsd.config.settings.audit import AuditSettings
+from hdfsd.base.config.settings.audit import AuditSettings
 
 log = logging.getLogger(__name__)
 

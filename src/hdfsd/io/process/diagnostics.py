@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from hdfsd.base.ports.diagnostics import LoggedError
 from hdfsd.io.process.log_directory import RealLogDirectory
 from hdfsd.io.process.recent_errors import RECENT_ERRORS
 from hdfsd.io.process.stacks import dump_stacks
-from hdfsd.ports.diagnostics import LoggedError
 
 
 class RealDiagnostics:

@@ -17,12 +17,12 @@ from itertools import chain
 
 import psutil
 
+from hdfsd.base.ports.forked_writer import SnapshotFailed, SnapshotLost, WrittenFile
+from hdfsd.base.storage.parallel_copies import ParallelCopies
 from hdfsd.io.child_module import raise_oom_score
 from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.io.process.free_memory import left_in_groups
-from hdfsd.ports.forked_writer import SnapshotFailed, SnapshotLost, WrittenFile
-from hdfsd.storage.parallel_copies import ParallelCopies
-from hdfsd.transfer.threads import ThreadPool, start_thread
+from hdfsd.protocol.transfer.threads import ThreadPool, start_thread
 
 log = logging.getLogger(__name__)
 

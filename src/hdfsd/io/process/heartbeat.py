@@ -16,7 +16,7 @@ from pathlib import Path
 
 from hdfsd.base.errors import ConnectFailed
 from hdfsd.base.ids import Address
-from hdfsd.ports.heartbeat import BEAT_BYTES, Beat, Evidence
+from hdfsd.base.ports.heartbeat import BEAT_BYTES, Beat, Evidence
 
 log = logging.getLogger(__name__)
 

@@ -12,11 +12,11 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from stat import S_ISDIR, S_ISREG
 
+from hdfsd.base.ports.diagnostics import LogEntry
+from hdfsd.base.ports.disk import ReadFile
 from hdfsd.io.files.disk import RealReadFile
 from hdfsd.io.files.worker import Worker
 from hdfsd.io.process.logs import log_files
-from hdfsd.ports.diagnostics import LogEntry
-from hdfsd.ports.disk import ReadFile
 
 ENTRIES_MAX = 10_000
 """The maximum number of entries of one directory that are shown."""

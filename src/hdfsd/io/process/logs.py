@@ -17,8 +17,8 @@ from types import TracebackType
 
 from hdfsd.base.control_characters import escape_controls
 from hdfsd.base.errors import ConfigError
-from hdfsd.base.log_priorities import with_priority
-from hdfsd.base.logger_names import AUDIT, parse_level
+from hdfsd.base.logs.log_priorities import with_priority
+from hdfsd.base.logs.logger_names import AUDIT, parse_level
 from hdfsd.io.java_properties import system_user
 from hdfsd.io.process.log_queue import LogQueue
 

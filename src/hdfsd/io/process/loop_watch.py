@@ -16,8 +16,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from hdfsd.ports.heartbeat import BEAT_MS, Beat
-from hdfsd.ports.stalls import STALL_MS, UNSEEN, Place, Stall, name_of
+from hdfsd.base.ports.heartbeat import BEAT_MS, Beat
+from hdfsd.base.ports.stalls import STALL_MS, UNSEEN, Place, Stall, name_of
 
 MARK_MS = 25
 SAMPLES_PER_BEAT = BEAT_MS // MARK_MS

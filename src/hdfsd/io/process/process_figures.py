@@ -15,8 +15,8 @@ from typing import Any
 
 import psutil
 
+from hdfsd.base.ports.process_figures import Collections, ProcessFigures
 from hdfsd.io.renewals import health_of_services
-from hdfsd.ports.process_figures import Collections, ProcessFigures
 
 GENERATIONS = 3
 _CGROUP_LIMIT = Path("/sys/fs/cgroup/memory.max")

@@ -8,7 +8,7 @@ from collections import OrderedDict
 from dataclasses import replace
 
 from hdfsd.base.control_characters import escape_controls
-from hdfsd.ports.diagnostics import LoggedError
+from hdfsd.base.ports.diagnostics import LoggedError
 
 ERRORS_MAX = 100
 TEXT_CHARS_MAX = 2000

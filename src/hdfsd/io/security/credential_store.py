@@ -12,8 +12,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.configuration import Configuration
+from hdfsd.base.storage.directory_sync import sync_directory
 from hdfsd.io.security.credentials import (
     NO_PASSWORD,
     explained,
@@ -23,8 +24,7 @@ from hdfsd.io.security.credentials import (
     store_password,
 )
 from hdfsd.io.small_files import read_small
-from hdfsd.security.keystores import jceks
-from hdfsd.storage.directory_sync import sync_directory
+from hdfsd.protocol.security.keystores import jceks
 
 ALIAS_MAX = 1000
 

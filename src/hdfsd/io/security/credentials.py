@@ -14,12 +14,12 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from hdfsd.base import uris
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection.ldap import Password
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.texts import plain_text
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection.ldap import Password
 from hdfsd.io.small_files import read_small
-from hdfsd.security.keystores import jceks
+from hdfsd.protocol.security.keystores import jceks
 
 PROVIDERS_KEY = "hadoop.security.credential.provider.path"
 PASSWORD_FILE_KEY = "hadoop.security.credstore.java-keystore-provider.password-file"

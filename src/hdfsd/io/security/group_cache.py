@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.groups import Groups
-from hdfsd.rpc.access.group_cache import GroupCache
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.groups import Groups
+from hdfsd.protocol.rpc.access.group_cache import GroupCache
 
 
 class CachedGroups:

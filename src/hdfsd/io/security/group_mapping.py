@@ -5,13 +5,13 @@ from __future__ import annotations
 import logging
 from collections.abc import Mapping, Sequence
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection.groups import GroupMapping, Kind, asks_only_machine
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection.groups import GroupMapping, Kind, asks_only_machine
+from hdfsd.base.ports.groups import UNKNOWN_GROUPS, Groups
 from hdfsd.io.clock import RealClock
 from hdfsd.io.security.group_cache import CachedGroups
 from hdfsd.io.security.groups import LOOKUPS_MAX, UnixGroups, groups_for, parse_overrides
-from hdfsd.ports.groups import UNKNOWN_GROUPS, Groups
 
 log = logging.getLogger(__name__)
 

@@ -9,7 +9,7 @@ import os
 import pwd
 from collections.abc import Mapping
 
-from hdfsd.config.configuration import Configuration
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.io.security.lookups import Lookups
 
 GROUPS_MAX = 65_536

@@ -18,7 +18,7 @@ from typing import Any
 from hdfsd.base import native
 from hdfsd.base.errors import ConfigError, ConnectFailed, HdfsdError, KerberosFailed
 from hdfsd.base.twins import restated_in
-from hdfsd.security.kerberos.causes import Cause, cause_of, explained
+from hdfsd.protocol.security.kerberos.causes import Cause, cause_of, explained
 
 LIBRARY = "libgssapi_krb5.so.2"
 DECLARATIONS = """

@@ -8,15 +8,15 @@ from collections.abc import Mapping
 from contextlib import suppress
 from functools import lru_cache
 
+from hdfsd.base.config.nameservices import NAMENODE_RPC_PORT
+from hdfsd.base.config.protection.token_sources import FILES_KEY, TEXTS_KEY, TokenSources
+from hdfsd.base.config.shared_names import FoundHost
 from hdfsd.base.errors import ConfigError, InvalidToken
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
-from hdfsd.config.nameservices import NAMENODE_RPC_PORT
-from hdfsd.config.protection.token_sources import FILES_KEY, TEXTS_KEY, TokenSources
-from hdfsd.config.shared_names import FoundHost
 from hdfsd.io.java_addresses import all_ips
-from hdfsd.security.tokens.encoding import HDFS_KIND, from_url_string
-from hdfsd.security.tokens.token_files import FILE_BYTES_MAX, parse_token_file
+from hdfsd.protocol.security.tokens.encoding import HDFS_KIND, from_url_string
+from hdfsd.protocol.security.tokens.token_files import FILE_BYTES_MAX, parse_token_file
 
 log = logging.getLogger(__name__)
 

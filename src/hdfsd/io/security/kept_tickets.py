@@ -9,15 +9,15 @@ import asyncio
 from collections.abc import Iterable
 from contextlib import suppress
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection.security import Role
 from hdfsd.base.errors import ConnectFailed, HdfsdError
 from hdfsd.base.ip_literals import is_ip
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection.security import Role
+from hdfsd.base.ports.login import Login
 from hdfsd.io import resolver
 from hdfsd.io.security.tickets import IDLE_RETRY_S, renew_all
-from hdfsd.ports.login import Login
-from hdfsd.security.kerberos.names import PrincipalName
-from hdfsd.security.kerberos.peers import takeover_peers
+from hdfsd.protocol.security.kerberos.names import PrincipalName
+from hdfsd.protocol.security.kerberos.peers import takeover_peers
 
 CHECK_S = 1
 

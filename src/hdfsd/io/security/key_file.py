@@ -21,11 +21,11 @@ from pathlib import Path
 from typing import TypeVar
 
 from hdfsd.base.errors import IOFault, StorageError
-from hdfsd.kms.keyring import Keyring
-from hdfsd.kms.store_status import StoreStatus
-from hdfsd.security.keystores.jceks import BadStore
-from hdfsd.storage.directory_sync import sync_directory
-from hdfsd.storage.expected_mounts import refuse_unmounted
+from hdfsd.base.storage.directory_sync import sync_directory
+from hdfsd.base.storage.expected_mounts import refuse_unmounted
+from hdfsd.protocol.kms.keyring import Keyring
+from hdfsd.protocol.kms.store_status import StoreStatus
+from hdfsd.protocol.security.keystores.jceks import BadStore
 
 log = logging.getLogger(__name__)
 

@@ -6,12 +6,12 @@ from dataclasses import replace
 from functools import partial
 from urllib.parse import urlsplit
 
+from hdfsd.base.config.protection.key_provider import KeyProviderSettings
 from hdfsd.base.ids import Address
-from hdfsd.config.protection.key_provider import KeyProviderSettings
+from hdfsd.base.ports.http import HttpClient
 from hdfsd.io.security.login import RealLogin
-from hdfsd.kms.client import KmsClient, key_provider
-from hdfsd.ports.http import HttpClient
-from hdfsd.security.tokens.encoding import KMS_KIND, to_url_string
+from hdfsd.protocol.kms.client import KmsClient, key_provider
+from hdfsd.protocol.security.tokens.encoding import KMS_KIND, to_url_string
 
 
 def own_key_provider(

@@ -10,16 +10,16 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any
 
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection.ldap import LdapConnection, LdapServer, Store
-from hdfsd.config.protection.tls import RELOAD_MS, ClientTlsSettings, KeyFile
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection.ldap import LdapConnection, LdapServer, Store
+from hdfsd.base.config.protection.tls import RELOAD_MS, ClientTlsSettings, KeyFile
+from hdfsd.base.ports.groups import LookupTooLong
 from hdfsd.io import resolver
 from hdfsd.io.security import attempts
 from hdfsd.io.security.credentials import password_of
 from hdfsd.io.security.renewed_stores import RenewedStores
 from hdfsd.io.security.tls_stores import client_context
-from hdfsd.ports.groups import LookupTooLong
-from hdfsd.security.directory.group_search import Entry
+from hdfsd.protocol.security.directory.group_search import Entry
 
 log = logging.getLogger(__name__)
 

@@ -5,11 +5,12 @@ from __future__ import annotations
 import logging
 import threading
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection.groups import BindUser, LdapGroupSettings
+from hdfsd.base.config.protection.ldap import LdapConnection
 from hdfsd.base.errors import AccessControl, ConfigError
 from hdfsd.base.last_good import Fetched
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection.groups import BindUser, LdapGroupSettings
-from hdfsd.config.protection.ldap import LdapConnection
+from hdfsd.base.ports.groups import UNKNOWN_GROUPS
 from hdfsd.io.renewals import Renewed
 from hdfsd.io.security.credentials import password_of
 from hdfsd.io.security.ldap import (
@@ -21,9 +22,8 @@ from hdfsd.io.security.ldap import (
     Session,
 )
 from hdfsd.io.security.lookups import Lookups
-from hdfsd.ports.groups import UNKNOWN_GROUPS
-from hdfsd.security.directory.group_search import groups_of
-from hdfsd.security.directory.ldap_text import first_part
+from hdfsd.protocol.security.directory.group_search import groups_of
+from hdfsd.protocol.security.directory.ldap_text import first_part
 
 log = logging.getLogger(__name__)
 

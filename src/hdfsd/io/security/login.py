@@ -17,6 +17,9 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import cache, cached_property, partial
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.nameservices import WILDCARDS
+from hdfsd.base.config.protection.security import Keytab, Role, SecuritySettings
 from hdfsd.base.errors import (
     ConfigError,
     ConnectFailed,
@@ -26,10 +29,9 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address
 from hdfsd.base.ip_literals import is_ip
+from hdfsd.base.ports.login import KerberosContext
+from hdfsd.base.storage.memory_files import create_memory_file
 from hdfsd.base.tokens import Token
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import WILDCARDS
-from hdfsd.config.protection.security import Keytab, Role, SecuritySettings
 from hdfsd.io import resolver
 from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.io.java_properties import java_properties
@@ -38,12 +40,15 @@ from hdfsd.io.security.held_tokens import HeldTokens, token_services
 from hdfsd.io.security.kept_tickets import keep_for_takeovers
 from hdfsd.io.security.tickets import CachedTickets, KeytabTickets, OwnersLogin
 from hdfsd.io.site import addresses_of, current_user, is_local_host
-from hdfsd.ports.login import KerberosContext
-from hdfsd.security.kerberos.causes import Cause, cause_of
-from hdfsd.security.kerberos.keytabs import keytab_of, lack_in, principals_in
-from hdfsd.security.kerberos.names import ANY_HOST, NameRules, NoMatchingRule, PrincipalName
-from hdfsd.security.tokens.encoding import HDFS_KIND, parse_identifier
-from hdfsd.storage.memory_files import create_memory_file
+from hdfsd.protocol.security.kerberos.causes import Cause, cause_of
+from hdfsd.protocol.security.kerberos.keytabs import keytab_of, lack_in, principals_in
+from hdfsd.protocol.security.kerberos.names import (
+    ANY_HOST,
+    NameRules,
+    NoMatchingRule,
+    PrincipalName,
+)
+from hdfsd.protocol.security.tokens.encoding import HDFS_KIND, parse_identifier
 
 log = logging.getLogger(__name__)
 

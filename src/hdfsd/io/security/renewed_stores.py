@@ -17,9 +17,9 @@ from concurrent.futures import Future, wait
 from contextlib import suppress
 from typing import Any
 
+from hdfsd.base.config.protection.tls import KeyFile
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.last_good import Fetched
-from hdfsd.config.protection.tls import KeyFile
 from hdfsd.io.renewals import Renewed
 
 log = logging.getLogger(__name__)

@@ -19,7 +19,7 @@ from hdfsd.base.errors import ConnectFailed, HdfsdError, KerberosFailed
 from hdfsd.base.last_good import RETRY_MS, Fetched
 from hdfsd.io.renewals import NoThread, Renewed
 from hdfsd.io.security import gssapi
-from hdfsd.security.kerberos.causes import Cause, cause_of
+from hdfsd.protocol.security.kerberos.causes import Cause, cause_of
 
 FRESH_SHARE = 1 / 4
 """The share of its lifetime after which a ticket is renewed. A service's ticket expires with the

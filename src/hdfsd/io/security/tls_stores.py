@@ -18,9 +18,7 @@ from typing import Any
 
 import webencodings
 
-from hdfsd.base.errors import ConfigError
-from hdfsd.base.java_options import origin
-from hdfsd.config.protection.tls import (
+from hdfsd.base.config.protection.tls import (
     JAVA_KEYSTORE,
     JAVA_TRUSTSTORE,
     NO_STORE,
@@ -30,11 +28,13 @@ from hdfsd.config.protection.tls import (
     KeyFile,
     ServerTlsSettings,
 )
+from hdfsd.base.errors import ConfigError
+from hdfsd.base.java.java_options import origin
+from hdfsd.base.storage.memory_files import create_memory_file
 from hdfsd.io.security.renewed_stores import CurrentContext, RenewedStores
-from hdfsd.security.keystores import der, jks, pkcs12
-from hdfsd.security.keystores.cipher_suites import allowed
-from hdfsd.security.keystores.jceks import BadStore
-from hdfsd.storage.memory_files import create_memory_file
+from hdfsd.protocol.security.keystores import der, jks, pkcs12
+from hdfsd.protocol.security.keystores.cipher_suites import allowed
+from hdfsd.protocol.security.keystores.jceks import BadStore
 
 log = logging.getLogger(__name__)
 

@@ -10,9 +10,9 @@ import os
 import ssl
 import threading
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.web_addresses import WebServer
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.web_addresses import WebServer
 from hdfsd.io.security.renewed_stores import CurrentContext, RenewedStores
 from hdfsd.io.site import resource
 
@@ -28,7 +28,7 @@ def server_tls(site: Configuration, server: WebServer = WebServer.OTHER) -> Curr
     """Builds the TLS context of a web server. Raises ConfigError, which names the key and the
     file."""
     # These imports are local so that daemons without TLS start sooner.
-    from hdfsd.config.protection.tls import ServerTlsSettings
+    from hdfsd.base.config.protection.tls import ServerTlsSettings
     from hdfsd.io.security.tls_stores import server_context
 
     key = server.file_key
@@ -69,7 +69,7 @@ class ClientTls:
         return self._stores[is_local].newest()
 
     def _open(self, is_local: bool) -> RenewedStores:
-        from hdfsd.config.protection.tls import ClientTlsSettings
+        from hdfsd.base.config.protection.tls import ClientTlsSettings
         from hdfsd.io.security.tls_stores import renewed_context
 
         site = self._site

@@ -13,14 +13,14 @@ from kazoo import exceptions as zk
 from kazoo.client import KazooClient
 from kazoo.security import ACL, CREATOR_ALL_ACL, READ_ACL_UNSAFE, Id
 
-from hdfsd.config.protection.znode_owners import ZnodeOwners
+from hdfsd.base.config.protection.znode_owners import ZnodeOwners
+from hdfsd.base.ports.znode_acl import ZnodeAclEntry, parse_acl
 from hdfsd.io.security.credentials import resolved
 from hdfsd.io.security.login import own_host_name
 from hdfsd.io.zookeeper.sasl import ZooKeeperLogin
-from hdfsd.ports.znode_acl import ZnodeAclEntry, parse_acl
-from hdfsd.security.kerberos.names import PrincipalName
-from hdfsd.security.znode_access import OPEN, Acl, identities_of, is_closed, next_acl
-from hdfsd.transfer.threads import start_thread
+from hdfsd.protocol.security.kerberos.names import PrincipalName
+from hdfsd.protocol.security.znode_access import OPEN, Acl, identities_of, is_closed, next_acl
+from hdfsd.protocol.transfer.threads import start_thread
 
 log = logging.getLogger(__name__)
 

@@ -28,9 +28,9 @@ from kazoo.protocol import connection
 from hdfsd.base.ids import Address
 from hdfsd.io import resolver
 from hdfsd.io.tcp_links import send_keepalives
-from hdfsd.transfer.stuck_links import CHECK_MS
-from hdfsd.transfer.tcp_state import link_state
-from hdfsd.transfer.threads import AnyThread, start_thread
+from hdfsd.protocol.transfer.stuck_links import CHECK_MS
+from hdfsd.protocol.transfer.tcp_state import link_state
+from hdfsd.protocol.transfer.threads import AnyThread, start_thread
 
 log = logging.getLogger(__name__)
 

@@ -15,7 +15,7 @@ from kazoo.client import KazooClient
 from kazoo.security import ACL
 
 from hdfsd.base.errors import StorageError
-from hdfsd.ports.znode_acl import ZnodeAclEntry, missing_right, same_acl
+from hdfsd.base.ports.znode_acl import ZnodeAclEntry, missing_right, same_acl
 
 ATTEMPTS = 5
 """The number of attempts to format. A lost connection or a concurrent change by another client

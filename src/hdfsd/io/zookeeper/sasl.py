@@ -18,9 +18,10 @@ from kazoo import exceptions as zk
 from kazoo.client import KazooClient
 from kazoo.protocol.serialization import SASL
 
+from hdfsd.base.config.protection.security import Protection, SecuritySettings
 from hdfsd.base.errors import ConfigError, ConnectFailed, HdfsdError, SaslFailed, StorageError
-from hdfsd.base.java_options import origin, properties_of, variables_of
-from hdfsd.config.protection.security import Protection, SecuritySettings
+from hdfsd.base.java.java_options import origin, properties_of, variables_of
+from hdfsd.base.ports.login import KerberosContext
 from hdfsd.io import resolver
 from hdfsd.io.daemon_threads import begin_in_daemon_thread
 from hdfsd.io.java_properties import java_properties, with_option_files
@@ -28,13 +29,12 @@ from hdfsd.io.security import attempts
 from hdfsd.io.security.login import login_of
 from hdfsd.io.small_files import read_small
 from hdfsd.io.zookeeper.connection import ResolvingConnection
-from hdfsd.ports.login import KerberosContext
-from hdfsd.security import zookeeper_login
-from hdfsd.security.kerberos.causes import Cause, cause_of
-from hdfsd.security.mechanisms.digest_md5 import DigestClient, Service, new_nonce
-from hdfsd.security.mechanisms.gssapi import GssapiClient
-from hdfsd.security.mechanisms.levels import Mechanism
-from hdfsd.security.zookeeper_login import Password
+from hdfsd.protocol.security import zookeeper_login
+from hdfsd.protocol.security.kerberos.causes import Cause, cause_of
+from hdfsd.protocol.security.mechanisms.digest_md5 import DigestClient, Service, new_nonce
+from hdfsd.protocol.security.mechanisms.gssapi import GssapiClient
+from hdfsd.protocol.security.mechanisms.levels import Mechanism
+from hdfsd.protocol.security.zookeeper_login import Password
 
 log = logging.getLogger(__name__)
 

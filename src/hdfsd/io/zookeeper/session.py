@@ -20,13 +20,13 @@ from kazoo.protocol.states import KazooState
 from kazoo.retry import KazooRetry
 
 from hdfsd.base.errors import ConnectFailed, HdfsdError, OutcomeUnknown, StorageError
+from hdfsd.base.ports.coordination import SessionState
+from hdfsd.base.ports.znode_acl import Credential, missing_right
 from hdfsd.io.zookeeper.connection import ConnectionHandler, ResolvingConnection, shuffled
 from hdfsd.io.zookeeper.format import CONNECTION_LOST, CONSEQUENCES
 from hdfsd.io.zookeeper.sasl import SaslConnection, ZooKeeperLogin
-from hdfsd.ports.coordination import SessionState
-from hdfsd.ports.znode_acl import Credential, missing_right
-from hdfsd.security.zookeeper_login import JAAS_PROPERTY
-from hdfsd.transfer.threads import start_thread
+from hdfsd.protocol.security.zookeeper_login import JAAS_PROPERTY
+from hdfsd.protocol.transfer.threads import start_thread
 
 log = logging.getLogger(__name__)
 

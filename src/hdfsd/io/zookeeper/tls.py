@@ -5,10 +5,10 @@ from __future__ import annotations
 import os
 import ssl
 
+from hdfsd.base.config.protection.java_protections import zookeeper_tls
+from hdfsd.base.config.protection.tls import KeyFile
 from hdfsd.base.errors import ConfigError
-from hdfsd.base.java_options import origin, properties_of, variables_of
-from hdfsd.config.protection.java_protections import zookeeper_tls
-from hdfsd.config.protection.tls import KeyFile
+from hdfsd.base.java.java_options import origin, properties_of, variables_of
 from hdfsd.io.java_properties import with_option_files
 from hdfsd.io.small_files import read_small
 

@@ -15,13 +15,13 @@ from kazoo.client import KazooClient, TransactionRequest
 from kazoo.security import ACL
 
 from hdfsd.base.errors import ConnectFailed, LinkError, OutcomeUnknown, StorageError
+from hdfsd.base.ports.coordination import SessionState
+from hdfsd.base.ports.znode_acl import ZnodeAclEntry
+from hdfsd.base.ports.znodes import Create, Replace, Step, Znode
 from hdfsd.io.zookeeper.closing import from_kazoo, in_background, to_kazoo
 from hdfsd.io.zookeeper.sasl import ZooKeeperLogin
 from hdfsd.io.zookeeper.session import ZooKeeperSession, committed, to_future
-from hdfsd.ports.coordination import SessionState
-from hdfsd.ports.znode_acl import ZnodeAclEntry
-from hdfsd.ports.znodes import Create, Replace, Step, Znode
-from hdfsd.security.znode_access import is_closed
+from hdfsd.protocol.security.znode_access import is_closed
 
 log = logging.getLogger(__name__)
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 
 import asyncio
 
+from hdfsd.base.ports.clock import Clock
 from hdfsd.base.priorities import Priority
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.ports.clock import Clock
 
 GATHER_S = 0.5
 """Changes that follow each other within this time share a scan."""

@@ -6,12 +6,12 @@ import asyncio
 
 from hdfsd.base.errors import one_error
 from hdfsd.base.ids import Address
-from hdfsd.blocks.datanodes import DataNode
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.network import Network
+from hdfsd.namenode.blocks.datanodes import DataNode
 from hdfsd.namenode.calls.event_log import log_events
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.network import Network
-from hdfsd.transfer.probes import answers
+from hdfsd.protocol.transfer.probes import answers
 
 LATE_MS = 250
 """The NameNode counts as stalled while a check is overdue by more than this (P26)."""

@@ -14,13 +14,13 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
+from hdfsd.base.config.protection.key_provider import PROVIDER_KEY
+from hdfsd.base.config.settings.namenode import ZoneSettings
 from hdfsd.base.errors import HdfsdError, IOFault, RemoteFault
-from hdfsd.config.protection.key_provider import PROVIDER_KEY
-from hdfsd.config.settings.namenode import ZoneSettings
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.key_provider import EncryptedKey, KeyMetadata, KmsUnreachable
+from hdfsd.namenode.namespace.checks.zones import current_zones
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namespace.checks.zones import current_zones
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.key_provider import EncryptedKey, KeyMetadata, KmsUnreachable
 
 log = logging.getLogger(__name__)
 

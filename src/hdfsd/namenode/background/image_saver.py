@@ -6,26 +6,26 @@ import asyncio
 import logging
 from collections.abc import Callable
 
+from hdfsd.base.config.settings.namenode import CheckpointSettings
 from hdfsd.base.errors import StorageError
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.namenode import CheckpointSettings
-from hdfsd.image.history import history_in
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.ports.forked_writer import SnapshotWriter
+from hdfsd.base.storage.name_version import written_layout
 from hdfsd.namenode.edits.committer import Committer
+from hdfsd.namenode.history.histories import difference, history_of
+from hdfsd.namenode.history.image_history import history_in
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.standby.image_upload import SavedImage
 from hdfsd.namenode.state.allowed_calls import HAState, refusal
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.tasks import Tasks
 from hdfsd.namenode.storage.failed_directories import FailedDirectories
 from hdfsd.namenode.storage.name_directories import NameStorage, Retention
-from hdfsd.namespace.histories import difference, history_of
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.disk import Disk
-from hdfsd.ports.forked_writer import SnapshotWriter
-from hdfsd.standby.image_upload import SavedImage
-from hdfsd.storage.name_version import written_layout
-from hdfsd.wire.methods import Category
+from hdfsd.protocol.wire.methods import Category
 
 log = logging.getLogger(__name__)
 

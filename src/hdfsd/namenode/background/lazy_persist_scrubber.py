@@ -14,16 +14,16 @@ from collections.abc import Generator
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import BlockId
+from hdfsd.base.ports.clock import Clock
 from hdfsd.base.priorities import Priority
+from hdfsd.namenode.namespace import mutate
+from hdfsd.namenode.namespace.checks.permission import Principal
+from hdfsd.namenode.namespace.state import attributes
+from hdfsd.namenode.namespace.state.tables.inode import NO_ROW
+from hdfsd.namenode.namespace.state.tables.storage_policy import LAZY_PERSIST_ID
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namespace import mutate
-from hdfsd.namespace.checks.permission import Principal
-from hdfsd.namespace.state import attributes
-from hdfsd.namespace.state.inode import NO_ROW
-from hdfsd.namespace.state.storage_policy import LAZY_PERSIST_ID
-from hdfsd.ports.clock import Clock
-from hdfsd.wire.storage_policies import RAM_DISK
+from hdfsd.protocol.wire.storage_policies import RAM_DISK
 
 log = logging.getLogger(__name__)
 

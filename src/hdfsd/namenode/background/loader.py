@@ -12,24 +12,24 @@ from collections.abc import Callable, Generator, Iterator
 from dataclasses import replace
 from typing import cast
 
+from hdfsd.base.config.replicas.caching import CachingSettings
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import CorruptData, StorageError
 from hdfsd.base.ids import NamespaceInfo, TxId
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.replicas.caching import CachingSettings
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.editlog import segment
-from hdfsd.image import load as image_load
-from hdfsd.image.repairs import reported
-from hdfsd.image.sections import ImageHeader
+from hdfsd.base.ports.process import ProcessPorts
+from hdfsd.journal.editlog import segment
+from hdfsd.namenode.blocks.manager import BlockManager
 from hdfsd.namenode.edits.local_edits import LocalEdits
+from hdfsd.namenode.image import load as image_load
+from hdfsd.namenode.image.repairs import reported
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.namenode.standby.replay import replay
 from hdfsd.namenode.state.native_replay import replay_run
 from hdfsd.namenode.state.startup_progress import Phase, StartupProgress, Step
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.namenode.storage.damage import is_damage
 from hdfsd.namenode.storage.name_directories import NameStorage, StoredImage
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.ports.process import ProcessPorts
-from hdfsd.standby.replay import replay
 
 log = logging.getLogger(__name__)
 

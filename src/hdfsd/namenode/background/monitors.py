@@ -10,27 +10,27 @@ import asyncio
 import logging
 from collections.abc import Callable, Generator, Mapping
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import InodeId
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.ports.network import Network
 from hdfsd.base.priorities import Job, Priority, steps_while
-from hdfsd.blocks.events import LEASE_EXPIRED, LEASE_KEPT
-from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.namenode.background.cache_monitor import CacheMonitor
 from hdfsd.namenode.background.datanode_watch import watch_datanodes
 from hdfsd.namenode.background.file_keys import FileKeys, MakeProvider
 from hdfsd.namenode.background.lazy_persist_scrubber import scrub_regularly
 from hdfsd.namenode.background.reencrypter import Reencrypter
 from hdfsd.namenode.background.trash_emptier import TrashEmptier
+from hdfsd.namenode.blocks.events import LEASE_EXPIRED, LEASE_KEPT
 from hdfsd.namenode.calls.event_log import log_events, note_lease_recovery
+from hdfsd.namenode.history.discarded_history import cut_grown_replicas
+from hdfsd.namenode.namespace import mutate
+from hdfsd.namenode.namespace.state.tree import Namespace
 from hdfsd.namenode.state.background_work import run_in_steps, run_rounds
-from hdfsd.namenode.state.discarded_history import cut_grown_replicas
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namespace import mutate
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.disk import Disk
-from hdfsd.ports.network import Network
 
 log = logging.getLogger(__name__)
 

@@ -10,14 +10,14 @@ from contextlib import suppress
 from typing import TypeVar
 
 from hdfsd.base.errors import RemoteFault
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.key_provider import EncryptedKey, KmsUnreachable
 from hdfsd.base.priorities import Priority
 from hdfsd.namenode.background.file_keys import FileKeys
+from hdfsd.namenode.namespace.mutate.reencryption import OldKey, Walk, next_zone
+from hdfsd.namenode.namespace.state.tables.inode import NO_ROW
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namespace.mutate.reencryption import OldKey, Walk, next_zone
-from hdfsd.namespace.state.inode import NO_ROW
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.key_provider import EncryptedKey, KmsUnreachable
 
 log = logging.getLogger(__name__)
 

@@ -15,6 +15,7 @@ import logging
 from collections.abc import Callable
 from contextlib import suppress
 
+from hdfsd.base.config.sizes import Sizes
 from hdfsd.base.errors import (
     CorruptData,
     HdfsdError,
@@ -25,13 +26,12 @@ from hdfsd.base.errors import (
     RetriableError,
 )
 from hdfsd.base.ids import TxId
-from hdfsd.config.sizes import Sizes
-from hdfsd.editlog import codec
-from hdfsd.editlog.ops import EditOp, StartLogSegmentOp, TimesOp
-from hdfsd.editlog.receipts import CallReader, receipt_in
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.journal import JournalReader
+from hdfsd.journal.editlog import codec
+from hdfsd.journal.editlog.ops import EditOp, StartLogSegmentOp, TimesOp
+from hdfsd.journal.editlog.receipts import CallReader, receipt_in
 from hdfsd.namenode.state.state import RETRY_ENTRIES_MAX, NameNodeState
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.journal import JournalReader
 
 log = logging.getLogger(__name__)
 

@@ -13,11 +13,15 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
+from hdfsd.base.config.nameservices import NameNodeAddresses
 from hdfsd.base.errors import HdfsdError, InvariantBroken, StorageError
 from hdfsd.base.ids import TxId
-from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.editlog import files, segment
-from hdfsd.editlog.frames import offset_of
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.ports.journal import Journal
+from hdfsd.base.storage.name_version import VERSION, write_version
+from hdfsd.base.storage.upgrade_states import CURRENT
+from hdfsd.journal.editlog import files, segment
+from hdfsd.journal.editlog.frames import offset_of
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.damage import is_damage
@@ -25,10 +29,6 @@ from hdfsd.namenode.storage.file_checks import digest_of, whole_segment
 from hdfsd.namenode.storage.file_copies import read_pieces, with_digest, write_pieces
 from hdfsd.namenode.storage.name_directories import IMAGE, NameStorage
 from hdfsd.namenode.storage.peer_copies import DIGEST, PeerCopies
-from hdfsd.ports.disk import Disk
-from hdfsd.ports.journal import Journal
-from hdfsd.storage.name_version import VERSION, write_version
-from hdfsd.storage.upgrade_states import CURRENT
 
 log = logging.getLogger(__name__)
 

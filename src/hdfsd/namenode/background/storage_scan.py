@@ -5,17 +5,17 @@ from __future__ import annotations
 import asyncio
 import logging
 
+from hdfsd.base.config.settings.metadata_scan import MetadataScanSettings
 from hdfsd.base.errors import CorruptData, StorageError
-from hdfsd.config.settings.metadata_scan import MetadataScanSettings
-from hdfsd.editlog import files
+from hdfsd.base.storage.name_version import VERSION, in_current_layout, parse_version
+from hdfsd.base.storage.upgrade_states import CURRENT
+from hdfsd.base.storage.version_file import VERSION_BYTES_MAX
+from hdfsd.journal.editlog import files
 from hdfsd.namenode.background.storage_repair import StorageRepair
 from hdfsd.namenode.storage.damage import is_damage
 from hdfsd.namenode.storage.file_checks import verify
 from hdfsd.namenode.storage.name_directories import UNFINISHED
 from hdfsd.namenode.storage.stored_segments import names_in
-from hdfsd.storage.name_version import VERSION, in_current_layout, parse_version
-from hdfsd.storage.upgrade_states import CURRENT
-from hdfsd.storage.version_file import VERSION_BYTES_MAX
 
 log = logging.getLogger(__name__)
 

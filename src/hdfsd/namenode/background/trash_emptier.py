@@ -6,19 +6,19 @@ import asyncio
 import logging
 from collections.abc import AsyncIterator, Callable, Sequence
 
+from hdfsd.base.config.settings.namenode import TrashSettings
 from hdfsd.base.errors import RemoteFault
+from hdfsd.base.ports.clock import Clock
 from hdfsd.base.priorities import Priority
-from hdfsd.config.settings.namenode import TrashSettings
-from hdfsd.editlog.ops import EditOp
+from hdfsd.journal.editlog.ops import EditOp
+from hdfsd.namenode.namespace import mutate, trash
+from hdfsd.namenode.namespace.checks.permission import Principal
+from hdfsd.namenode.namespace.checks.zones import current_zones
+from hdfsd.namenode.namespace.mutate.requests import RequestInfo
+from hdfsd.namenode.namespace.state.tables.inode import NO_ROW
 from hdfsd.namenode.state.background_work import next_turn, repeat
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namespace import mutate, trash
-from hdfsd.namespace.checks.permission import Principal
-from hdfsd.namespace.checks.zones import current_zones
-from hdfsd.namespace.mutate.requests import RequestInfo
-from hdfsd.namespace.state.inode import NO_ROW
-from hdfsd.ports.clock import Clock
-from hdfsd.rpc.policy import Work
+from hdfsd.protocol.rpc.policy import Work
 
 log = logging.getLogger(__name__)
 

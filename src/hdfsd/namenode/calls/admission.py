@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from functools import partial
 
 from hdfsd.base.java.versions import require_version
-from hdfsd.blocks.datanodes import describe
-from hdfsd.wire.messages import datanode
+from hdfsd.namenode.blocks.datanodes import describe
+from hdfsd.protocol.wire.messages import datanode
 
 log = logging.getLogger(__name__)
 

@@ -11,9 +11,11 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from inspect import isawaitable
 from typing import Any, NamedTuple
 
+from hdfsd.base.config.settings.audit import AuditSettings
 from hdfsd.base.errors import AccessControl, SnapshotReadOnly
-from hdfsd.base.logger_names import AUDIT
-from hdfsd.config.settings.audit import AuditSettings
+from hdfsd.base.logs.logger_names import AUDIT
+from hdfsd.base.ports.audit_output import AuditOutput
+from hdfsd.base.ports.clock import Clock
 from hdfsd.namenode.calls.audit_lines import NULL, caller_fields, escaped, is_plain, line_end
 from hdfsd.namenode.calls.audit_rules import (
     RULE_MAKERS,
@@ -27,13 +29,11 @@ from hdfsd.namenode.calls.audit_rules import (
 )
 from hdfsd.namenode.state.background_work import repeat
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.ports.audit_output import AuditOutput
-from hdfsd.ports.clock import Clock
-from hdfsd.rpc.call import Call, DirectCall, Handler, Result
-from hdfsd.rpc.connection import Caller
-from hdfsd.rpc.runs import NONE_ANSWERED, Answered, LineParts, Run, RunAudit, RunHandler
-from hdfsd.wire.messages import Message
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS, Method
+from hdfsd.protocol.rpc.call import Call, DirectCall, Handler, Result
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.rpc.runs import NONE_ANSWERED, Answered, LineParts, Run, RunAudit, RunHandler
+from hdfsd.protocol.wire.messages import Message
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS, Method
 
 log = logging.getLogger(AUDIT)
 

@@ -10,10 +10,10 @@ import hashlib
 import re
 from functools import lru_cache
 
-from hdfsd.config.settings.audit import AuditSettings
-from hdfsd.namespace.checks.permission import mode_text
-from hdfsd.rpc.connection import Caller
-from hdfsd.wire.messages import rpc_header
+from hdfsd.base.config.settings.audit import AuditSettings
+from hdfsd.namenode.namespace.checks.permission import mode_text
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.wire.messages import rpc_header
 
 NULL = "null"
 FIELD_CHARS_MAX = 65_536

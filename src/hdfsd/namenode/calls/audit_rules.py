@@ -15,16 +15,16 @@ from typing import Any, TypeAlias
 
 from hdfsd.base.errors import AccessControl, RemoteFault
 from hdfsd.base.java.formats import duration_text, iso_date_text
-from hdfsd.erasure.policies import completed
 from hdfsd.namenode.calls.audit_lines import NULL, permission_text
-from hdfsd.namespace.checks.resolve import resolve
-from hdfsd.namespace.state.inode import NO_ROW, QUOTA_DONT_SET, QUOTA_RESET
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.security.tokens.encoding import parse_identifier, summarize_identifier
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import client_namenode, encryption
-from hdfsd.wire.methods import Audit
-from hdfsd.wire.services import CLIENT_PROTOCOL, Method, declared_methods
+from hdfsd.namenode.namespace.checks.resolve import resolve
+from hdfsd.namenode.namespace.state.tables.inode import NO_ROW, QUOTA_DONT_SET, QUOTA_RESET
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.erasure.policies import completed
+from hdfsd.protocol.security.tokens.encoding import parse_identifier, summarize_identifier
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import client_namenode, encryption
+from hdfsd.protocol.wire.methods import Audit
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, Method, declared_methods
 
 Entry: TypeAlias = tuple[bool, str, str | None, str | None, str]
 """The fields `allowed`, `cmd`, `src`, `dst` and `perm`. The paths are not escaped yet."""

@@ -12,21 +12,21 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterable
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import AccessControl, FileNotFound
 from hdfsd.base.ids import BlockId, InodeId
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.randomness import Dice
 from hdfsd.base.twins import restated_in
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.namenode.namespace.checks import permission
+from hdfsd.namenode.namespace.checks.permission import WRITE, Principal
+from hdfsd.namenode.namespace.mutate.requests import OpenFile
+from hdfsd.namenode.namespace.state.tables.inode import NO_ROW
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namespace.checks import permission
-from hdfsd.namespace.checks.permission import WRITE, Principal
-from hdfsd.namespace.mutate.requests import OpenFile
-from hdfsd.namespace.state.inode import NO_ROW
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.randomness import Dice
-from hdfsd.security.tokens.block_keys import NameNodeKeys, Signer, Template, key_ids
-from hdfsd.security.tokens.block_tokens import KIND, AccessMode
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import datanode, hdfs, hdfs_server
+from hdfsd.protocol.security.tokens.block_keys import NameNodeKeys, Signer, Template, key_ids
+from hdfsd.protocol.security.tokens.block_tokens import KIND, AccessMode
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import datanode, hdfs, hdfs_server
 
 log = logging.getLogger(__name__)
 

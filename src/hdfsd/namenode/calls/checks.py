@@ -24,10 +24,10 @@ from typing import Any, Protocol, TypeVar, cast
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.twins import restated_in
 from hdfsd.namenode.calls.handler_context import HandlerContext
-from hdfsd.rpc.call import Call
-from hdfsd.wire.messages import Message
-from hdfsd.wire.methods import Access, Memory
-from hdfsd.wire.services import PROTOCOLS, Method
+from hdfsd.protocol.rpc.call import Call
+from hdfsd.protocol.wire.messages import Message
+from hdfsd.protocol.wire.methods import Access, Memory
+from hdfsd.protocol.wire.services import PROTOCOLS, Method
 
 _REQUIRE = {
     Access.SUPERUSER: HandlerContext.require_superuser,

@@ -8,22 +8,22 @@ import logging
 from collections import deque
 from collections.abc import Generator
 
+from hdfsd.base.config.protection.delegation_tokens import DelegationTokenSettings
+from hdfsd.base.config.protection.token_signing import TokenSigning
 from hdfsd.base.errors import AccessControl, InvalidToken, IOFault, RetriableError
+from hdfsd.base.ports.login import Login
 from hdfsd.base.priorities import Priority
 from hdfsd.base.tokens import DelegationTokenIdentifier, Token
-from hdfsd.config.protection.delegation_tokens import DelegationTokenSettings
-from hdfsd.config.protection.token_signing import TokenSigning
-from hdfsd.editlog import ops
+from hdfsd.journal.editlog import ops
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namenode.state.write_replies import token_issued
-from hdfsd.ports.login import Login
-from hdfsd.rpc.call import Call
-from hdfsd.rpc.caller import Caller
-from hdfsd.security.sasl import AuthMethod, TokenOwner
-from hdfsd.security.tokens.delegation import SCAN_INTERVAL_MS, TokenLifetimes, TokenRules
-from hdfsd.security.tokens.encoding import HDFS_KIND, parse_identifier
-from hdfsd.wire.messages import security
+from hdfsd.protocol.rpc.call import Call
+from hdfsd.protocol.rpc.caller import Caller
+from hdfsd.protocol.security.sasl import AuthMethod, TokenOwner
+from hdfsd.protocol.security.tokens.delegation import SCAN_INTERVAL_MS, TokenLifetimes, TokenRules
+from hdfsd.protocol.security.tokens.encoding import HDFS_KIND, parse_identifier
+from hdfsd.protocol.wire.messages import security
 
 log = logging.getLogger(__name__)
 

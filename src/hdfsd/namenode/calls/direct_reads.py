@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import asyncio
 
-from hdfsd.rpc.connection import Caller
-from hdfsd.rpc.policy import CallPolicy
-from hdfsd.wire.messages import Message, client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.rpc.policy import CallPolicy
+from hdfsd.protocol.wire.messages import Message, client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 
 READ = PROTOCOLS[CLIENT_PROTOCOL].methods["getFileInfo"]
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 import logging
 from collections.abc import Sequence
 
-from hdfsd.blocks import events
-from hdfsd.editlog.ops import CloseOp, EditOp, ReassignLeaseOp
+from hdfsd.journal.editlog.ops import CloseOp, EditOp, ReassignLeaseOp
+from hdfsd.namenode.blocks import events
+from hdfsd.namenode.namespace.state.former_paths import last_path
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namespace.state.former_paths import last_path
 
-log = logging.getLogger(events.__name__)
+log = logging.getLogger("hdfsd.blocks.events")
 
 LEASE_OPS = (CloseOp, ReassignLeaseOp)
 """The ops with which the plan of a lease recovery ends."""

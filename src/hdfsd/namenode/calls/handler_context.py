@@ -8,24 +8,24 @@ from typing import Concatenate, ParamSpec, TypeVar, cast
 
 from hdfsd.base.errors import IOFault, NotReplicatedYet, RemoteFault, RetriableError, SafeModeFault
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.editlog.ops import NO_CALL_ID, NO_CLIENT_ID, EditOp
-from hdfsd.editlog.receipts import Outcome, Receipt, encode_error
+from hdfsd.base.ports.clock import Clock
+from hdfsd.journal.editlog.ops import NO_CALL_ID, NO_CLIENT_ID, EditOp
+from hdfsd.journal.editlog.receipts import Outcome, Receipt, encode_error
 from hdfsd.namenode.calls.block_access import BlockAccess
 from hdfsd.namenode.calls.rack_lookups import RackLookups
+from hdfsd.namenode.namespace.checks import permission
+from hdfsd.namenode.namespace.checks.permission import Principal
+from hdfsd.namenode.namespace.mutate import RequestInfo
+from hdfsd.namenode.namespace.state.tree import Namespace
 from hdfsd.namenode.state.allowed_calls import RULES, refusal
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.write_replies import Created, packed, unpacked
-from hdfsd.namespace.checks import permission
-from hdfsd.namespace.checks.permission import Principal
-from hdfsd.namespace.mutate import RequestInfo
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.ports.clock import Clock
-from hdfsd.rpc.connection import Caller
-from hdfsd.rpc.repeats import CLIENT_ID_BYTES
-from hdfsd.rpc.retry import is_answer
-from hdfsd.rpc.server import Call
-from hdfsd.wire.messages import Message, hdfs
-from hdfsd.wire.methods import Category, Memory, RetryClass
+from hdfsd.protocol.rpc.calling.retry import is_answer
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.rpc.late_calls.repeats import CLIENT_ID_BYTES
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.wire.messages import Message, hdfs
+from hdfsd.protocol.wire.methods import Category, Memory, RetryClass
 
 R = TypeVar("R", bound=Message)
 A = TypeVar("A", bound=Message | None)

@@ -28,6 +28,8 @@ from types import ModuleType
 from typing import ClassVar
 
 from hdfsd.base import native
+from hdfsd.base.config.protection.token_signing import SHA1
+from hdfsd.base.config.sizes import OFF
 from hdfsd.base.errors import (
     DSQuotaExceeded,
     InvariantBroken,
@@ -37,31 +39,29 @@ from hdfsd.base.errors import (
     TypeQuotaExceeded,
 )
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
-from hdfsd.config.protection.token_signing import SHA1
-from hdfsd.config.sizes import OFF
-from hdfsd.editlog.ops import XAttr
+from hdfsd.base.ports.key_provider import EncryptedKey
+from hdfsd.journal.editlog.ops import XAttr
 from hdfsd.namenode.calls.handler_context import HandlerContext
+from hdfsd.namenode.namespace.apply import is_settled
+from hdfsd.namenode.namespace.checks import quota, zones
+from hdfsd.namenode.namespace.checks.permission import Principal
+from hdfsd.namenode.namespace.mutate.zones import can_encrypt
+from hdfsd.namenode.namespace.state import removal
+from hdfsd.namenode.namespace.state.attributes import policy_or_default
+from hdfsd.namenode.namespace.state.tables.inode import NO_ROW
+from hdfsd.namenode.namespace.state.tables.usage_by_type import of_striped
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.namenode.namespace.state.usage import Use
 from hdfsd.namenode.state import native_changes
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.native_settings import may_use_extension
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.write_replies import packed
-from hdfsd.namespace.apply import is_settled
-from hdfsd.namespace.checks import quota, zones
-from hdfsd.namespace.checks.permission import Principal
-from hdfsd.namespace.mutate.zones import can_encrypt
-from hdfsd.namespace.state import removal
-from hdfsd.namespace.state.attributes import policy_or_default
-from hdfsd.namespace.state.inode import NO_ROW
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.namespace.state.usage import Use
-from hdfsd.namespace.state.usage_by_type import of_striped
-from hdfsd.ports.key_provider import EncryptedKey
-from hdfsd.rpc.connection import Caller
-from hdfsd.rpc.runs import NONE_ANSWERED, Answered, Run, RunHandler
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL, Method
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.rpc.runs import NONE_ANSWERED, Answered, Run, RunHandler
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, Method
 
 _CHANGES = (
     *("create", "addBlock", "complete"),

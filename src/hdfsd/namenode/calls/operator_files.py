@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import IOFault
-from hdfsd.blocks.host_lists import HostLists
-from hdfsd.blocks.topology.sources import RackSource
-from hdfsd.config.configuration import Configuration
-from hdfsd.storage.mount_points import Mounts
+from hdfsd.base.storage.mount_points import Mounts
+from hdfsd.namenode.blocks.host_lists import HostLists
+from hdfsd.namenode.blocks.topology.sources import RackSource
 
 
 def _no_directory(name: str, lines: Sequence[str]) -> None:

@@ -11,11 +11,11 @@ from collections.abc import Awaitable
 from dataclasses import dataclass
 
 from hdfsd.base.errors import IOFault, RetriableError
-from hdfsd.namespace.checks.permission import Principal
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.groups import LOOKUP_TIMEOUT_S, UNKNOWN_GROUPS, Groups, LookupTooLong
-from hdfsd.rpc.access.group_cache import GroupCache
-from hdfsd.rpc.connection import Caller
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.groups import LOOKUP_TIMEOUT_S, UNKNOWN_GROUPS, Groups, LookupTooLong
+from hdfsd.namenode.namespace.checks.permission import Principal
+from hdfsd.protocol.rpc.access.group_cache import GroupCache
+from hdfsd.protocol.rpc.connection import Caller
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,12 +16,12 @@ from itertools import islice
 from typing import Any
 
 from hdfsd.base.errors import ConfigError, InvalidTopology, UnresolvedTopology
-from hdfsd.blocks.topology.racks import CLIENTS_MAX, DEFAULT_RACK, Racks, require_one_depth
-from hdfsd.blocks.topology.sources import RackSource, ScriptFailed, WrongCount
+from hdfsd.base.ports.clock import Clock
+from hdfsd.namenode.blocks.topology.racks import CLIENTS_MAX, DEFAULT_RACK, Racks, require_one_depth
+from hdfsd.namenode.blocks.topology.sources import RackSource, ScriptFailed, WrongCount
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.ports.clock import Clock
-from hdfsd.rpc.connection import Caller
-from hdfsd.wire.messages import hdfs
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.wire.messages import hdfs
 
 log = logging.getLogger(__name__)
 

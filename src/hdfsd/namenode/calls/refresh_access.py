@@ -10,9 +10,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from hdfsd.namenode.calls.handler_context import HandlerContext
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.call import Call
-from hdfsd.security.sasl import AuthMethod
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.rpc.call import Call
+from hdfsd.protocol.security.sasl import AuthMethod
 
 Require = Callable[[Call], None]
 """A function that raises AccessControl unless the caller may make the call."""

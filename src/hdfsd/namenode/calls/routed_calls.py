@@ -20,11 +20,11 @@ from ipaddress import ip_address
 from zlib import crc32
 
 from hdfsd.namenode.state.retry_cache import PART_BYTES
-from hdfsd.rpc.caller import Caller, Origin
-from hdfsd.rpc.connection import Request
-from hdfsd.rpc.frames import CALL_ID_MAX
-from hdfsd.security.sasl import AuthMethod
-from hdfsd.wire.messages import rpc_header
+from hdfsd.protocol.rpc.caller import Caller, Origin
+from hdfsd.protocol.rpc.connection import Request
+from hdfsd.protocol.rpc.frames import CALL_ID_MAX
+from hdfsd.protocol.security.sasl import AuthMethod
+from hdfsd.protocol.wire.messages import rpc_header
 
 CONTEXT_CHARS_MAX = 1024
 """The length of the searched part of a context. A router puts its fields first."""

@@ -10,16 +10,16 @@ import logging
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
+from hdfsd.base.config.nameservices import NameNodeAddresses
 from hdfsd.base.errors import IncorrectVersion, IOFault, UnregisteredNode
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Address, NamespaceInfo, TxId
-from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.editlog.frames import Run
+from hdfsd.base.ports.clock import Clock
+from hdfsd.journal.editlog.frames import Run
 from hdfsd.namenode.edits.backup_stream import BackupStream
-from hdfsd.ports.clock import Clock
-from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.integers import int32
-from hdfsd.wire.messages import hdfs_server
-from hdfsd.wire.storage_info import from_storage_message, storage_message
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.integers import int32
+from hdfsd.protocol.wire.messages import hdfs_server
+from hdfsd.protocol.wire.storage_info import from_storage_message, storage_message
 
 log = logging.getLogger(__name__)
 

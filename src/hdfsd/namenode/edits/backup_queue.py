@@ -12,7 +12,7 @@ from collections import deque
 from dataclasses import dataclass
 
 from hdfsd.base.ids import TxId
-from hdfsd.editlog.frames import Run
+from hdfsd.journal.editlog.frames import Run
 
 QUEUE_BYTES_MAX = 64 << 20
 """A BackupNode that is further behind is dropped."""

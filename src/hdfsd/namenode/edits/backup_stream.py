@@ -12,13 +12,13 @@ from collections.abc import Callable
 
 from hdfsd.base.errors import HdfsdError, LinkError, PeerError, RemoteFault
 from hdfsd.base.ids import Address, StorageInfo, TxId
-from hdfsd.base.log_backoff import Absence
-from hdfsd.editlog.frames import Run
+from hdfsd.base.logs.log_backoff import Absence
+from hdfsd.base.ports.clock import Clock
+from hdfsd.journal.editlog.frames import Run
 from hdfsd.namenode.edits.backup_queue import BackupQueue, SegmentStart
-from hdfsd.ports.clock import Clock
-from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.integers import uint32
-from hdfsd.wire.messages import journal
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.integers import uint32
+from hdfsd.protocol.wire.messages import journal
 
 log = logging.getLogger(__name__)
 

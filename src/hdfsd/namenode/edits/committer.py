@@ -23,18 +23,18 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
+from hdfsd.base.config.settings.locks import CONFIRMED_MS
 from hdfsd.base.errors import HdfsdError, StandbyError, ensure
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
-from hdfsd.config.settings.locks import CONFIRMED_MS
-from hdfsd.editlog import codec
-from hdfsd.editlog.buffer import Batch, EditsDoubleBuffer
-from hdfsd.editlog.ops import EditOp, EndLogSegmentOp, StartLogSegmentOp
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.journal import JournalWriter
+from hdfsd.journal.editlog import codec
+from hdfsd.journal.editlog.buffer import Batch, EditsDoubleBuffer
+from hdfsd.journal.editlog.ops import EditOp, EndLogSegmentOp, StartLogSegmentOp
 from hdfsd.namenode.edits.gathering import Gathering
 from hdfsd.namenode.state.edit_counts import EditCounts
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.journal import JournalWriter
-from hdfsd.rpc.policy import HeldCall
-from hdfsd.wire.messages import Message
+from hdfsd.protocol.rpc.policy import HeldCall
+from hdfsd.protocol.wire.messages import Message
 
 CONFIRM_MS = 500
 """How often an idle NameNode asks for that confirmation. If a standby may take over sooner than

@@ -12,8 +12,8 @@ from enum import Enum
 
 from hdfsd.base.errors import CorruptData, NotBuilt
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
-from hdfsd.editlog import segment
-from hdfsd.editlog.ops import EditOp
+from hdfsd.journal.editlog import segment
+from hdfsd.journal.editlog.ops import EditOp
 
 _SKIP = "skipping the bad section in the log"
 

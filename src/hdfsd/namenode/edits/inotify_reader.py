@@ -10,15 +10,15 @@ import asyncio
 from collections.abc import Callable, Sequence
 from typing import Protocol
 
+from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.errors import CorruptData, QuorumLost
 from hdfsd.base.ids import TxId
-from hdfsd.config.sizes import ORDINARY, Sizes
-from hdfsd.editlog import codec
-from hdfsd.editlog.frames import offset_of
-from hdfsd.namespace.query.inotify_events import events_of
-from hdfsd.ports.journal import EditsChunk, SegmentInfo
-from hdfsd.ports.journal_content import EditsGone
-from hdfsd.wire.messages import inotify
+from hdfsd.base.ports.journal import EditsChunk, SegmentInfo
+from hdfsd.journal.editlog import codec
+from hdfsd.journal.editlog.frames import offset_of
+from hdfsd.journal.rules.journal_content import EditsGone
+from hdfsd.namenode.namespace.query.inotify_events import events_of
+from hdfsd.protocol.wire.messages import inotify
 
 READS_MAX = 100
 """The number of reads after which an answer ends, because each old segment needs its own read. An

@@ -15,17 +15,17 @@ from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 
+from hdfsd.base.config.nameservices import JournalAddress, SharedEdits
 from hdfsd.base.errors import CorruptData, HdfsdError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
-from hdfsd.config.nameservices import JournalAddress, SharedEdits
-from hdfsd.editlog import files, segment
+from hdfsd.base.ports.disk import AppendFile, Disk
+from hdfsd.base.storage.small_files import check_header
+from hdfsd.base.storage.upgrade_states import CURRENT
+from hdfsd.journal.editlog import files, segment
 from hdfsd.namenode.edits.unclosed_copies import Copy, examine, require_witness
 from hdfsd.namenode.storage.damage import is_damage
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.stored_segments import names_in
-from hdfsd.ports.disk import AppendFile, Disk
-from hdfsd.storage.small_files import check_header
-from hdfsd.storage.upgrade_states import CURRENT
 
 log = logging.getLogger(__name__)
 

@@ -8,14 +8,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
-from hdfsd.editlog.frames import FrameScanner, offset_of
-from hdfsd.editlog.segment import HEADER_BYTES
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.ports.journal import EditsChunk, SegmentInfo
+from hdfsd.journal.editlog.frames import FrameScanner, offset_of
+from hdfsd.journal.editlog.segment import HEADER_BYTES
+from hdfsd.journal.rules import journal_content
+from hdfsd.journal.rules.journal_content import EditsGone
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.stored_segments import Stored
-from hdfsd.ports import journal_content
-from hdfsd.ports.disk import Disk
-from hdfsd.ports.journal import EditsChunk, SegmentInfo
-from hdfsd.ports.journal_content import EditsGone
 
 READ_BYTES = 1 << 20
 

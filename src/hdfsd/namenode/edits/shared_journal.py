@@ -4,21 +4,21 @@ from __future__ import annotations
 
 import logging
 
+from hdfsd.base.config.nameservices import BookKeeperAddress, JournalAddress, SharedDirectory
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import NamespaceInfo, TxId
-from hdfsd.bookkeeper.bookie_clients import BookieClients
-from hdfsd.bookkeeper.entries import Seal
-from hdfsd.bookkeeper.journal import BookKeeperJournal
-from hdfsd.config.nameservices import BookKeeperAddress, JournalAddress, SharedDirectory
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.editlog.segment import EMPTY_TXNS, empty_frames
-from hdfsd.ports.journal import JournalWriter, LeftJournal
-from hdfsd.ports.process import ProcessPorts
-from hdfsd.quorum.channels import LAST_RECORDS_MS, JournalChannels, KnownMembers
-from hdfsd.quorum.journal import QuorumJournal
-from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
-from hdfsd.quorum.writer import QuorumWriter
-from hdfsd.shared_dir.writer import DirectoryJournal
+from hdfsd.base.ports.journal import JournalWriter, LeftJournal
+from hdfsd.base.ports.process import ProcessPorts
+from hdfsd.journal.bookkeeper.bookie_clients import BookieClients
+from hdfsd.journal.bookkeeper.entries import Seal
+from hdfsd.journal.bookkeeper.journal import BookKeeperJournal
+from hdfsd.journal.editlog.segment import EMPTY_TXNS, empty_frames
+from hdfsd.journal.quorum.channels import LAST_RECORDS_MS, JournalChannels, KnownMembers
+from hdfsd.journal.quorum.journal import QuorumJournal
+from hdfsd.journal.quorum.reconnecting_writer import ReconnectingWriter
+from hdfsd.journal.quorum.writer import QuorumWriter
+from hdfsd.journal.shared_dir.writer import DirectoryJournal
 
 log = logging.getLogger(__name__)
 

@@ -11,9 +11,9 @@ from dataclasses import dataclass
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
-from hdfsd.editlog import segment
-from hdfsd.editlog.codec import CHECKSUM_BYTES, LAYOUT_WITH_LENGTH
-from hdfsd.editlog.segment_end import TAIL_BYTES_MAX, SegmentEnd, judge_tail
+from hdfsd.journal.editlog import segment
+from hdfsd.journal.editlog.codec import CHECKSUM_BYTES, LAYOUT_WITH_LENGTH
+from hdfsd.journal.editlog.segment_end import TAIL_BYTES_MAX, SegmentEnd, judge_tail
 from hdfsd.namenode.storage.damage import is_damage
 
 

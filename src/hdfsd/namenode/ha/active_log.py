@@ -10,34 +10,34 @@ import logging
 from collections.abc import Callable, Sequence
 from functools import partial
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import HdfsdError, QuorumLost, StorageError
 from hdfsd.base.ids import TxId, era_of
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.ports.journal import JournalWriter
+from hdfsd.base.storage.name_version import written_layout
+from hdfsd.journal.history.lineage import Lineage
+from hdfsd.journal.quorum.former_writer import FormerWriter
+from hdfsd.journal.quorum.reconnecting_writer import ReconnectingWriter
+from hdfsd.journal.quorum.recovery import LostEdits
+from hdfsd.journal.rules.failures import ShortRecovery
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.edits.backup_nodes import Subordinates
 from hdfsd.namenode.edits.committer import Committer, confirmation_ms
-from hdfsd.namenode.edits.known_lineage import KnownLineage
 from hdfsd.namenode.edits.lagging_edits import LaggingEdits
 from hdfsd.namenode.edits.local_edits import LocalEdits, may_sync_late
 from hdfsd.namenode.ha.predecessor import await_predecessor
 from hdfsd.namenode.ha.successor import fail_when_replaced
-from hdfsd.namenode.state import discarded_history
+from hdfsd.namenode.history import discarded_history
+from hdfsd.namenode.history.histories import history_of, ops_to_repeat
+from hdfsd.namenode.history.known_lineage import KnownLineage
+from hdfsd.namenode.history.reached_txid import describe_loss, reached_txid, ways_out
+from hdfsd.namenode.history.way_back_marks import WayBackMarks
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.tasks import Tasks
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namenode.storage.reached_txid import describe_loss, reached_txid, ways_out
-from hdfsd.namenode.storage.way_back_marks import WayBackMarks
-from hdfsd.namespace.histories import history_of, ops_to_repeat
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.disk import Disk
-from hdfsd.ports.journal import JournalWriter
-from hdfsd.quorum.failures import ShortRecovery
-from hdfsd.quorum.former_writer import FormerWriter
-from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
-from hdfsd.quorum.recovery import LostEdits
-from hdfsd.rpc.client import RpcClient
-from hdfsd.storage.lineage import Lineage
-from hdfsd.storage.name_version import written_layout
+from hdfsd.protocol.rpc.calling.client import RpcClient
 
 log = logging.getLogger(__name__)
 

@@ -12,9 +12,10 @@ import logging
 from collections.abc import Sequence
 from contextlib import suppress
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
+from hdfsd.base.config.settings.namespace import PLAIN_RULES_KEY
 from hdfsd.base.errors import HdfsdError, InvariantBroken, LinkError, QuorumLost, RemoteFault
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.config.settings.namespace import PLAIN_RULES_KEY
+from hdfsd.base.ports.process import ProcessPorts
 from hdfsd.namenode.background.monitors import Monitors
 from hdfsd.namenode.ha.held_retries import state_of_peer
 from hdfsd.namenode.ha.lifecycle import Lifecycle
@@ -22,8 +23,7 @@ from hdfsd.namenode.ha.takeover_wait import PeerState
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.crash_mark import remove_mark
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.ports.process import ProcessPorts
-from hdfsd.rpc.client import RpcClient
+from hdfsd.protocol.rpc.calling.client import RpcClient
 
 log = logging.getLogger(__name__)
 

@@ -16,10 +16,10 @@ from hdfsd.base.errors import HdfsdError, StandbyError
 from hdfsd.base.ids import Address
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.methods import Category
-from hdfsd.wire.services import CLIENT_PROTOCOL, Method
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.methods import Category
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, Method
 
 ROUND_MS = 3_000
 """The time limit for asking the active NameNode and replaying."""

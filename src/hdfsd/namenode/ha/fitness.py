@@ -6,7 +6,7 @@ replace it. Such a standby still gets the lock when the holder's session ends.
 
 from __future__ import annotations
 
-from hdfsd.blocks.manager import BlockManager
+from hdfsd.namenode.blocks.manager import BlockManager
 
 LAG_TXNS_MAX = 100_000
 """The most transactions that a standby may have left to replay."""

@@ -9,40 +9,40 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import HdfsdError, NotBuilt
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.editlog.ops import EditOp
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.ports.http import HttpClient
+from hdfsd.base.ports.journal import EditsChunk, Journal
+from hdfsd.journal.editlog.ops import EditOp
+from hdfsd.journal.quorum.journal import QuorumJournal
+from hdfsd.journal.quorum.manifests import highest_txid
+from hdfsd.journal.quorum.writer_silence import ask_last_txid, ask_silence
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.background.retry_cache_loader import RecentCalls
-from hdfsd.namenode.edits.known_lineage import KnownLineage, timeline_of_image
-from hdfsd.namenode.edits.restored_journal import require_same_restore
-from hdfsd.namenode.edits.same_history import HistoryWatch
 from hdfsd.namenode.ha.held_retries import ANSWER_MS
 from hdfsd.namenode.ha.observer_reads import ObserverReads
+from hdfsd.namenode.history.histories import CURE, OtherHistory, history_of
+from hdfsd.namenode.history.known_lineage import KnownLineage, timeline_of_image
+from hdfsd.namenode.history.reached_txid import describe_loss
+from hdfsd.namenode.history.restored_journal import require_same_restore
+from hdfsd.namenode.history.same_history import HistoryWatch
+from hdfsd.namenode.history.way_back_marks import WayBackMarks
+from hdfsd.namenode.standby.checkpointer import Checkpointer
+from hdfsd.namenode.standby.replay import Edits
+from hdfsd.namenode.standby.roller import Roller
+from hdfsd.namenode.standby.tailer import Tailer
 from hdfsd.namenode.state.allowed_calls import HAState, refusal
 from hdfsd.namenode.state.native_replay import replay_run
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.tasks import Tasks
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namenode.storage.reached_txid import describe_loss
-from hdfsd.namenode.storage.way_back_marks import WayBackMarks
 from hdfsd.namenode.upgrade.rolling import RollingUpgrade
-from hdfsd.namespace.histories import CURE, OtherHistory, history_of
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.disk import Disk
-from hdfsd.ports.http import HttpClient
-from hdfsd.ports.journal import EditsChunk, Journal
-from hdfsd.quorum.journal import QuorumJournal
-from hdfsd.quorum.manifests import highest_txid
-from hdfsd.quorum.writer_silence import ask_last_txid, ask_silence
-from hdfsd.rpc.client import RpcClient
-from hdfsd.standby.checkpointer import Checkpointer
-from hdfsd.standby.replay import Edits
-from hdfsd.standby.roller import Roller
-from hdfsd.standby.tailer import Tailer
-from hdfsd.wire.methods import Category
-from hdfsd.wire.status_texts import TAKEOVER_WOULD_FAIL
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.methods import Category
+from hdfsd.protocol.wire.status_texts import TAKEOVER_WOULD_FAIL
 
 log = logging.getLogger(__name__)
 

@@ -12,14 +12,15 @@ from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 
 from hdfsd.base.errors import ConnectFailed, DeadlineExceeded, HdfsdError, OutcomeUnknown
+from hdfsd.base.ports.clock import Clock
+from hdfsd.journal.rules.members import MISSES_JOURNALS
 from hdfsd.namenode.ha.takeover_wait import PeerState, TakeoverWait, Verdict
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.ports.clock import Clock
-from hdfsd.rpc.call import Call
-from hdfsd.rpc.client import RpcClient
-from hdfsd.storage.journal_members import MISSES_JOURNALS, details_in
-from hdfsd.wire.messages import ha_service
-from hdfsd.wire.methods import Memory
+from hdfsd.protocol.rpc.call import Call
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.attachments import details_in
+from hdfsd.protocol.wire.messages import ha_service
+from hdfsd.protocol.wire.methods import Memory
 
 log = logging.getLogger(__name__)
 

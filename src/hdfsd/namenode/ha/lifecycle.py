@@ -17,15 +17,19 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import HdfsdError, NotBuilt, QuorumLost, ServiceFailed, ensure
 from hdfsd.base.ids import TxId
+from hdfsd.base.ports.clock import Clock
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.ports.forked_writer import SnapshotWriter
+from hdfsd.base.ports.http import HttpClient
+from hdfsd.base.ports.journal import Journal, JournalWriter
 from hdfsd.base.priorities import Priority
-from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.background.monitors import Monitors
 from hdfsd.namenode.edits.backup_nodes import Subordinates
 from hdfsd.namenode.edits.committer import Committer
-from hdfsd.namenode.edits.known_lineage import KnownLineage
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.ha.active_log import ActiveLog
 from hdfsd.namenode.ha.fitness import obstacle_to_serving
@@ -33,32 +37,28 @@ from hdfsd.namenode.ha.follower import Follower
 from hdfsd.namenode.ha.held_retries import HeldRetries
 from hdfsd.namenode.ha.takeover_wait import TakeoverWait
 from hdfsd.namenode.ha.transition import Step, StepRecord, TransitionRecord, steps
+from hdfsd.namenode.history.histories import OtherHistory
+from hdfsd.namenode.history.image_lineage import load_lineage
+from hdfsd.namenode.history.known_lineage import KnownLineage
+from hdfsd.namenode.history.reached_txid import SeenTxid
+from hdfsd.namenode.history.way_back_marks import WayBackMarks
+from hdfsd.namenode.namespace.state.snapshot_sharing import is_choice_unknown
+from hdfsd.namenode.standby.checkpointer import Checkpointer
 from hdfsd.namenode.state.allowed_calls import HAState, check_method
 from hdfsd.namenode.state.background_work import run_in_steps
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.tasks import Tasks
 from hdfsd.namenode.storage.hanging_directories import watch_for_hangs
 from hdfsd.namenode.storage.image_check import checker
-from hdfsd.namenode.storage.image_lineage import load_lineage
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namenode.storage.reached_txid import SeenTxid
-from hdfsd.namenode.storage.way_back_marks import WayBackMarks
 from hdfsd.namenode.upgrade.peer_images import any_has_rollback_image
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
 from hdfsd.namenode.upgrade.rolling import RollingUpgrade
-from hdfsd.namespace.histories import OtherHistory
-from hdfsd.namespace.state.snapshot_sharing import is_choice_unknown
-from hdfsd.ports.clock import Clock
-from hdfsd.ports.disk import Disk
-from hdfsd.ports.forked_writer import SnapshotWriter
-from hdfsd.ports.http import HttpClient
-from hdfsd.ports.journal import Journal, JournalWriter
-from hdfsd.rpc.call import Call
-from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.policy import HeldCall
-from hdfsd.standby.checkpointer import Checkpointer
-from hdfsd.wire.messages import Message
-from hdfsd.wire.services import CLIENT_PROTOCOL, Method
+from hdfsd.protocol.rpc.call import Call
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.rpc.policy import HeldCall
+from hdfsd.protocol.wire.messages import Message
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, Method
 
 log = logging.getLogger(__name__)
 

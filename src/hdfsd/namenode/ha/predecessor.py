@@ -16,12 +16,13 @@ from functools import partial
 
 from hdfsd.base.errors import ConnectFailed, HdfsdError, OutcomeUnknown, RemoteFault
 from hdfsd.base.ids import StorageInfo
-from hdfsd.ports.clock import Clock
-from hdfsd.quorum.former_writer import FormerWriter
-from hdfsd.rpc.client import Ask, RpcClient
-from hdfsd.rpc.intended_host import meant_for, wrong_address
-from hdfsd.storage.journal_members import details_in, namespace_of
-from hdfsd.wire.messages import ha_service
+from hdfsd.base.ports.clock import Clock
+from hdfsd.journal.quorum.former_writer import FormerWriter
+from hdfsd.journal.rules.members import namespace_of
+from hdfsd.protocol.rpc.calling.client import Ask, RpcClient
+from hdfsd.protocol.rpc.intended_host import meant_for, wrong_address
+from hdfsd.protocol.wire.attachments import details_in
+from hdfsd.protocol.wire.messages import ha_service
 
 BECOMING_ACTIVE = "is_becoming_active"
 """The detail of an answer to getServiceStatus from a standby that may have an epoch already."""

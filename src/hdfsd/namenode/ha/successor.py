@@ -12,7 +12,7 @@ from collections.abc import Callable, Sequence
 from hdfsd.base.errors import HdfsdError
 from hdfsd.namenode.ha.held_retries import state_of_peer
 from hdfsd.namenode.ha.takeover_wait import PeerState
-from hdfsd.rpc.client import RpcClient
+from hdfsd.protocol.rpc.calling.client import RpcClient
 
 POLL_S = 0.1
 

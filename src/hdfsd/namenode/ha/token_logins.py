@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from hdfsd.base.errors import InvalidToken, RetriableError, StandbyError
 from hdfsd.namenode.ha.lifecycle import Lifecycle
-from hdfsd.security.sasl import TokenOwner, TokenVerifier
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.security.sasl import TokenOwner, TokenVerifier
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 
 _A_READ = PROTOCOLS[CLIENT_PROTOCOL].methods["getFileInfo"]
 

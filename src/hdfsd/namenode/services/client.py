@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from hdfsd.config.settings.namenode import ServerDefaults
+from hdfsd.base.config.settings.namenode import ServerDefaults
 from hdfsd.namenode.background.file_keys import FileKeys
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.background.reencrypter import Reencrypter
@@ -33,7 +33,7 @@ from hdfsd.namenode.services.client_tokens import ClientTokens
 from hdfsd.namenode.services.client_zones import ClientZones
 from hdfsd.namenode.upgrade.pending import PendingUpgrade
 from hdfsd.namenode.upgrade.rolling import RollingUpgrade
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 
 HANDLERS = frozenset(method.handler for method in PROTOCOLS[CLIENT_PROTOCOL].methods.values())
 

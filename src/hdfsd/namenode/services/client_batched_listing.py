@@ -7,12 +7,12 @@ from collections.abc import Generator
 from hdfsd.base.errors import FileNotFound, ObserverRetryOnActive, RemoteFault
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
+from hdfsd.namenode.namespace.query import batched_listing
 from hdfsd.namenode.services.client_reads import ClientReads
 from hdfsd.namenode.state.background_work import in_steps
-from hdfsd.namespace.query import batched_listing
-from hdfsd.rpc.server import Call
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 
 
 @serves(CLIENT_PROTOCOL)

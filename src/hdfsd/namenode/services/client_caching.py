@@ -8,15 +8,15 @@ from typing import NamedTuple
 from hdfsd.base.errors import IOFault
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
+from hdfsd.namenode.namespace.mutate import caching as mutate_caching
+from hdfsd.namenode.namespace.mutate.caching import FORCE, Demand
+from hdfsd.namenode.namespace.query import caching as query_caching
 from hdfsd.namenode.state.background_work import Answer, in_steps
 from hdfsd.namenode.state.caching import Caching
-from hdfsd.namespace.mutate import caching as mutate_caching
-from hdfsd.namespace.mutate.caching import FORCE, Demand
-from hdfsd.namespace.query import caching as query_caching
-from hdfsd.rpc.policy import Work
-from hdfsd.rpc.server import Call
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.rpc.policy import Work
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 
 GroupsOf = Callable[[str], Awaitable[tuple[str, ...]]]
 """A function that returns the groups of a user in the user database, the primary group first. It

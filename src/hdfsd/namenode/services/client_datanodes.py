@@ -7,19 +7,19 @@ import logging
 from collections.abc import Generator
 
 from hdfsd.base.errors import ConfigError, IllegalArgument, IOFault, ObserverRetryOnActive
-from hdfsd.blocks import located
-from hdfsd.blocks.metasave import MetaSave
-from hdfsd.fsck.corrupt_files import list_corrupt_blocks
+from hdfsd.namenode.blocks import located
+from hdfsd.namenode.blocks.summaries.metasave import MetaSave
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.calls.operator_files import OperatorFiles
+from hdfsd.namenode.fsck.corrupt_files import list_corrupt_blocks
+from hdfsd.namenode.namespace.state.former_paths import last_path
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.background_work import in_steps, run_in_steps
-from hdfsd.namespace.state.former_paths import last_path
-from hdfsd.rpc.server import Call
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.methods import Category
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.methods import Category
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 
 log = logging.getLogger(__name__)
 

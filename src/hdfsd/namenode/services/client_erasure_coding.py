@@ -5,17 +5,17 @@ from __future__ import annotations
 from functools import lru_cache
 
 from hdfsd.base.errors import HadoopIllegalArgument
-from hdfsd.erasure.layout import Layout
-from hdfsd.erasure.policies import CODERS, REPLICATION, completed
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
+from hdfsd.namenode.namespace.mutate import erasure_coding as mutate_erasure_coding
+from hdfsd.namenode.namespace.query import status as query
+from hdfsd.namenode.namespace.state.tables.retained import EcPolicyRecord, ec_policy_name, schema_in
 from hdfsd.namenode.state import ec_policies
-from hdfsd.namespace.mutate import erasure_coding as mutate_erasure_coding
-from hdfsd.namespace.query import status as query
-from hdfsd.namespace.state.retained import EcPolicyRecord, ec_policy_name, schema_in
-from hdfsd.rpc.server import Call
-from hdfsd.wire.messages import erasure_coding
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.erasure.policies import CODERS, REPLICATION, completed
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.wire.messages import erasure_coding
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 
 _REPLICATION_LAYOUT = Layout(REPLICATION, 1, 2, 1 << 20)
 """The layout that Hadoop assumes for the policy `replication` when it checks whether the cluster

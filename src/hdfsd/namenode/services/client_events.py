@@ -7,9 +7,9 @@ from hdfsd.base.ids import TxId
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.edits.inotify_reader import EventReader
-from hdfsd.rpc.server import Call
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 
 
 @serves(CLIENT_PROTOCOL)

@@ -17,25 +17,25 @@ from typing import TypeVar, cast
 from hdfsd.base.errors import IOFault, NotReplicatedYet, RetriableError, UnregisteredNode
 from hdfsd.base.ids import Block, InodeId
 from hdfsd.base.twins import restated_in
-from hdfsd.blocks.manager_parts.second_replica import DataNodeAwaited
-from hdfsd.editlog import ops
-from hdfsd.editlog.limits import check_block_length
+from hdfsd.journal.editlog import ops
+from hdfsd.journal.editlog.limits import check_block_length
 from hdfsd.namenode.background.file_keys import FileKeys
+from hdfsd.namenode.blocks.manager_parts.second_replica import DataNodeAwaited
 from hdfsd.namenode.calls.checks import serves, with_checks
 from hdfsd.namenode.calls.event_log import LEASE_OPS, log_events, note_lease_recovery
 from hdfsd.namenode.calls.handler_context import HandlerContext, block_of
-from hdfsd.namenode.state import discarded_history
+from hdfsd.namenode.history import discarded_history, ways_back
+from hdfsd.namenode.namespace import mutate
+from hdfsd.namenode.namespace.mutate.zones import KeyNeeded
+from hdfsd.namenode.namespace.query import status as query
+from hdfsd.namenode.namespace.state.attributes import policy_or_default
 from hdfsd.namenode.state.background_work import repeat
 from hdfsd.namenode.state.write_replies import NO_OFFSET, appended, located
-from hdfsd.namespace import mutate, ways_back
-from hdfsd.namespace.mutate.zones import KeyNeeded
-from hdfsd.namespace.query import status as query
-from hdfsd.namespace.state.attributes import policy_or_default
-from hdfsd.rpc.server import Call
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.wire.messages import client_namenode, hdfs
-from hdfsd.wire.methods import Category
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
+from hdfsd.protocol.wire.methods import Category
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 
 COMPLETE_WAIT_MS = 100
 """How long `complete` waits for replicas. After that the reply is false, and the client repeats the

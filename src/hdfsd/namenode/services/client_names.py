@@ -8,20 +8,20 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from hdfsd.base.storage.name_version import require_nvdimm_layout
 from hdfsd.base.twins import restated_in
-from hdfsd.editlog.ops import AclEntry, XAttr
+from hdfsd.journal.editlog.ops import AclEntry, XAttr
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
-from hdfsd.namespace.mutate import attributes, names
-from hdfsd.namespace.mutate.satisfier import satisfy_storage_policy
-from hdfsd.namespace.state.inode import QUOTA_DONT_SET
-from hdfsd.namespace.state.storage_policy import NVDIMM, ORDINAL_OF_TYPE
-from hdfsd.rpc.policy import Work
-from hdfsd.rpc.server import Call
-from hdfsd.storage.name_version import require_nvdimm_layout
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import acl, client_namenode, xattr
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.namenode.namespace.mutate import attributes, names
+from hdfsd.namenode.namespace.mutate.satisfier import satisfy_storage_policy
+from hdfsd.namenode.namespace.state.tables.inode import QUOTA_DONT_SET
+from hdfsd.namenode.namespace.state.tables.storage_policy import NVDIMM, ORDINAL_OF_TYPE
+from hdfsd.protocol.rpc.policy import Work
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import acl, client_namenode, xattr
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 
 
 @serves(CLIENT_PROTOCOL)

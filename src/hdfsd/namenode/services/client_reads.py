@@ -6,22 +6,22 @@ from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import TypeVar
 
+from hdfsd.base.config.settings.namenode import ServerDefaults
 from hdfsd.base.errors import IllegalArgument, ObserverRetryOnActive
 from hdfsd.base.ids import Block
 from hdfsd.base.twins import restated_in
-from hdfsd.config.settings.namenode import ServerDefaults
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
+from hdfsd.namenode.namespace import mutate
+from hdfsd.namenode.namespace.query import status as query
+from hdfsd.namenode.namespace.state.attributes import default_policy, policy_or_default
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.background_work import Answer, begin, in_steps
-from hdfsd.namespace import mutate
-from hdfsd.namespace.query import status as query
-from hdfsd.namespace.state.attributes import default_policy, policy_or_default
-from hdfsd.rpc.server import Call
-from hdfsd.wire.integers import saturated
-from hdfsd.wire.messages import acl, client_namenode, ha_service, hdfs, xattr
-from hdfsd.wire.services import CLIENT_PROTOCOL
-from hdfsd.wire.storage_policies import POLICIES, BlockStoragePolicy
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.wire.integers import saturated
+from hdfsd.protocol.wire.messages import acl, client_namenode, ha_service, hdfs, xattr
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.wire.storage_policies import POLICIES, BlockStoragePolicy
 
 CHECKSUM_TYPES = {
     "NULL": hdfs.CHECKSUM_NULL,

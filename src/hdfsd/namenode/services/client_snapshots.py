@@ -6,15 +6,15 @@ from collections.abc import Generator
 
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
+from hdfsd.namenode.namespace.mutate import snapshots as mutate_snapshots
+from hdfsd.namenode.namespace.query import snapshot_diff
+from hdfsd.namenode.namespace.query import snapshots as query_snapshots
+from hdfsd.namenode.namespace.query.snapshot_diff import Bookmarks, Cursor
 from hdfsd.namenode.state.background_work import in_steps
 from hdfsd.namenode.state.write_replies import snapshot_created
-from hdfsd.namespace.mutate import snapshots as mutate_snapshots
-from hdfsd.namespace.query import snapshot_diff
-from hdfsd.namespace.query import snapshots as query_snapshots
-from hdfsd.namespace.query.snapshot_diff import Bookmarks, Cursor
-from hdfsd.rpc.server import Call
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 
 
 @serves(CLIENT_PROTOCOL)

@@ -5,10 +5,10 @@ from __future__ import annotations
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.delegation_tokens import DelegationTokens
 from hdfsd.namenode.calls.handler_context import HandlerContext
-from hdfsd.rpc.server import Call
-from hdfsd.security.tokens.encoding import from_proto, to_proto
-from hdfsd.wire.messages import security
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.security.tokens.encoding import from_proto, to_proto
+from hdfsd.protocol.wire.messages import security
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 
 
 @serves(CLIENT_PROTOCOL)

@@ -11,13 +11,13 @@ from hdfsd.namenode.background.file_keys import FileKeys
 from hdfsd.namenode.background.reencrypter import Reencrypter
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
-from hdfsd.namespace.mutate import reencryption
-from hdfsd.namespace.mutate.zones import create_zone
-from hdfsd.namespace.query import zones as query
-from hdfsd.rpc.server import Call
-from hdfsd.wire.messages import client_namenode, encryption
-from hdfsd.wire.methods import Category
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.namenode.namespace.mutate import reencryption
+from hdfsd.namenode.namespace.mutate.zones import create_zone
+from hdfsd.namenode.namespace.query import zones as query
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.wire.messages import client_namenode, encryption
+from hdfsd.protocol.wire.methods import Category
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 
 REPLY_ENTRIES = 100
 """The number of entries in a reply of a node without settings for zones, such as a BackupNode."""

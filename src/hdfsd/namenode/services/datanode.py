@@ -14,27 +14,27 @@ from typing import TypeVar
 from hdfsd.base.errors import IOFault, StandbyError
 from hdfsd.base.ids import Block, GenStamp
 from hdfsd.base.priorities import Priority
-from hdfsd.blocks.call_order import Origin, is_late
-from hdfsd.blocks.datanodes import DataNode
-from hdfsd.blocks.events import RECOVERY_DONE
-from hdfsd.blocks.located import register_command
-from hdfsd.editlog.limits import check_block_length
+from hdfsd.journal.editlog.limits import check_block_length
+from hdfsd.namenode.blocks.call_order import Origin, is_late
+from hdfsd.namenode.blocks.datanodes import DataNode
+from hdfsd.namenode.blocks.events import RECOVERY_DONE
+from hdfsd.namenode.blocks.located import register_command
 from hdfsd.namenode.calls.admission import Admission
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.event_log import log_events
 from hdfsd.namenode.calls.handler_context import HandlerContext, block_of
+from hdfsd.namenode.namespace import mutate
+from hdfsd.namenode.namespace.unfinished_blocks import ops_to_finish
 from hdfsd.namenode.services.namenode import HEARTBEAT_STATES, namespace_info
 from hdfsd.namenode.state.background_work import Answer, run_in_steps
-from hdfsd.namespace import mutate
-from hdfsd.namespace.unfinished_blocks import ops_to_finish
-from hdfsd.rpc.peer import Peer
-from hdfsd.rpc.served_connection import ServedConnection
-from hdfsd.rpc.server import Call
-from hdfsd.security.tokens.block_keys import no_keys
-from hdfsd.wire.messages import datanode, datanode_lifeline, hdfs, hdfs_server
-from hdfsd.wire.repair_room import invite
-from hdfsd.wire.services import DATANODE_PROTOCOL
-from hdfsd.wire.stop_notice import STOP_NOTICE
+from hdfsd.protocol.rpc.peer import Peer
+from hdfsd.protocol.rpc.served_connection import ServedConnection
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.security.tokens.block_keys import no_keys
+from hdfsd.protocol.wire.messages import datanode, datanode_lifeline, hdfs, hdfs_server
+from hdfsd.protocol.wire.repair_room import invite
+from hdfsd.protocol.wire.services import DATANODE_PROTOCOL
+from hdfsd.protocol.wire.stop_notice import STOP_NOTICE
 
 log = logging.getLogger(__name__)
 T = TypeVar("T")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from hdfsd.base.errors import AccessControl, HealthCheckFailed, ServiceFailed
+from hdfsd.journal.rules.members import MISSES_JOURNALS, attach, namespace_of
 from hdfsd.namenode.background.monitors import Monitors
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
@@ -12,12 +13,12 @@ from hdfsd.namenode.ha.lifecycle import Lifecycle
 from hdfsd.namenode.ha.predecessor import BECOMING_ACTIVE
 from hdfsd.namenode.services.client_reads import HA_STATES
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.rpc.intended_host import require_intended
-from hdfsd.rpc.server import Call
-from hdfsd.storage.journal_members import MISSES_JOURNALS, NAMESPACE, attach, namespace_of
-from hdfsd.wire.messages import ha_service
-from hdfsd.wire.services import HA_SERVICE_PROTOCOL
-from hdfsd.wire.status_texts import IN_SAFE_MODE
+from hdfsd.protocol.rpc.intended_host import require_intended
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.wire.attachments import NAMESPACE
+from hdfsd.protocol.wire.messages import ha_service
+from hdfsd.protocol.wire.services import HA_SERVICE_PROTOCOL
+from hdfsd.protocol.wire.status_texts import IN_SAFE_MODE
 
 
 @serves(HA_SERVICE_PROTOCOL)

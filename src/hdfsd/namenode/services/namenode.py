@@ -8,23 +8,28 @@ from collections.abc import Generator
 
 from hdfsd.base.errors import IllegalArgument, IOFault, StandbyError
 from hdfsd.base.ids import InodeId, NamespaceInfo, TxId
+from hdfsd.base.ports.disk import Disk
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.edits.backup_nodes import Subordinates, describe
+from hdfsd.namenode.namespace.mutate.satisfier import take_request
+from hdfsd.namenode.namespace.state.tables.inode import NO_ROW
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.background_work import in_steps
 from hdfsd.namenode.storage.name_directories import IMAGE, UNFINISHED, NameStorage
 from hdfsd.namenode.upgrade.rollback_images import ROLLBACK
-from hdfsd.namespace.mutate.satisfier import take_request
-from hdfsd.namespace.state.inode import NO_ROW
-from hdfsd.ports.disk import Disk
-from hdfsd.rpc.server import Call
-from hdfsd.security.tokens.block_keys import no_keys
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import hdfs_server, namenode
-from hdfsd.wire.services import ACT_CHECKPOINT, ACT_SHUTDOWN, FATAL_ERROR, NAMENODE_PROTOCOL
-from hdfsd.wire.storage_info import BUILD_VERSION, SOFTWARE_VERSION, storage_message
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.security.tokens.block_keys import no_keys
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import hdfs_server, namenode
+from hdfsd.protocol.wire.services import (
+    ACT_CHECKPOINT,
+    ACT_SHUTDOWN,
+    FATAL_ERROR,
+    NAMENODE_PROTOCOL,
+)
+from hdfsd.protocol.wire.storage_info import BUILD_VERSION, SOFTWARE_VERSION, storage_message
 
 log = logging.getLogger(__name__)
 

@@ -6,13 +6,13 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
 
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.fields import protected_directories
-from hdfsd.config.replicas.blocks import BlockSettings
-from hdfsd.config.replicas.storage_policies import MODE_KEY, has_satisfier
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.fields import protected_directories
+from hdfsd.base.config.replicas.blocks import BlockSettings
+from hdfsd.base.config.replicas.storage_policies import MODE_KEY, has_satisfier
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.rpc.reconfiguration import Apply, Reconfiguration, ReconfigurationHandlers
+from hdfsd.protocol.rpc.reconfiguration import Apply, Reconfiguration, ReconfigurationHandlers
 
 ITEMS_KEY = "dfs.namenode.fs-limits.max-directory-items"
 ITEMS_MAX = 6_400_000

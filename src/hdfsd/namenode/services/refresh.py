@@ -7,27 +7,33 @@ import json
 import logging
 from collections.abc import Callable, Sequence
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import AuthorizationFailed, ConfigError, IOFault
 from hdfsd.base.ids import Address
-from hdfsd.config.configuration import Configuration
+from hdfsd.journal.quorum.member_change import COMMANDS, MemberChanges
+from hdfsd.journal.quorum.reconnecting_writer import ReconnectingWriter
 from hdfsd.namenode.calls.checks import serves
 from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.calls.refresh_access import Require, everybody
 from hdfsd.namenode.ha.lifecycle import Lifecycle
-from hdfsd.namespace import ways_back
-from hdfsd.quorum.member_change import COMMANDS, MemberChanges
-from hdfsd.quorum.reconnecting_writer import ReconnectingWriter
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.coverage import partial
-from hdfsd.rpc.reconfiguration import answer_extension_call
-from hdfsd.rpc.server import Call, RpcServer
-from hdfsd.wire.extension_ids import CATCH_UP, COPY_ON_TRUNCATE, COVERAGE, FITNESS, JOURNAL_MEMBERS
-from hdfsd.wire.messages import (
+from hdfsd.namenode.history import ways_back
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.rpc.coverage import partial
+from hdfsd.protocol.rpc.reconfiguration import answer_extension_call
+from hdfsd.protocol.rpc.server import Call, RpcServer
+from hdfsd.protocol.wire.extension_ids import (
+    CATCH_UP,
+    COPY_ON_TRUNCATE,
+    COVERAGE,
+    FITNESS,
+    JOURNAL_MEMBERS,
+)
+from hdfsd.protocol.wire.messages import (
     generic_refresh,
     refresh_authorization_policy,
     refresh_call_queue,
 )
-from hdfsd.wire.services import GENERIC_REFRESH_PROTOCOL
+from hdfsd.protocol.wire.services import GENERIC_REFRESH_PROTOCOL
 
 log = logging.getLogger(__name__)
 

@@ -8,9 +8,9 @@ import logging
 from hdfsd.base.errors import ConfigError, IOFault
 from hdfsd.namenode.calls.principals import Principals
 from hdfsd.namenode.calls.refresh_access import Require, everybody
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.server import Call
-from hdfsd.wire.messages import get_user_mappings, refresh_user_mappings
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.wire.messages import get_user_mappings, refresh_user_mappings
 
 log = logging.getLogger(__name__)
 

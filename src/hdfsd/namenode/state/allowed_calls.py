@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from enum import Enum
 
 from hdfsd.base.errors import StandbyError
-from hdfsd.wire.methods import Category
-from hdfsd.wire.services import Method
+from hdfsd.protocol.wire.methods import Category
+from hdfsd.protocol.wire.services import Method
 
 
 class HAState(Enum):

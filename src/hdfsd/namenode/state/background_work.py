@@ -15,12 +15,12 @@ from functools import wraps
 from typing import Protocol, TypeAlias, TypeVar
 
 from hdfsd.base.errors import RemoteFault, one_error
+from hdfsd.base.ports.clock import Clock
 from hdfsd.base.priorities import Job, Priority, Scheduler
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.ports.clock import Clock
-from hdfsd.rpc.policy import Work
-from hdfsd.rpc.server import Call
-from hdfsd.wire.messages import Message
+from hdfsd.protocol.rpc.policy import Work
+from hdfsd.protocol.rpc.server import Call
+from hdfsd.protocol.wire.messages import Message
 
 POLL_S = 0.01
 PATIENCE = 1 / 3

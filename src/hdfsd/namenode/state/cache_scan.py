@@ -12,14 +12,14 @@ from dataclasses import dataclass, field
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ids import BlockId
-from hdfsd.blocks.blockmap import NO_ROW, BlockMap
-from hdfsd.blocks.cached_blocks import CachedBlocks
-from hdfsd.namespace.checks import cache_pools
-from hdfsd.namespace.checks.resolve import resolve
-from hdfsd.namespace.query.cache_statistics import CacheUse
-from hdfsd.namespace.state.former_paths import cost_of
-from hdfsd.namespace.state.inode import DIRECTORY, FILE
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.namenode.blocks.blockmap import NO_ROW, BlockMap
+from hdfsd.namenode.blocks.cached_blocks import CachedBlocks
+from hdfsd.namenode.namespace.checks import cache_pools
+from hdfsd.namenode.namespace.checks.resolve import resolve
+from hdfsd.namenode.namespace.query.cache_statistics import CacheUse
+from hdfsd.namenode.namespace.state.former_paths import cost_of
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, FILE
+from hdfsd.namenode.namespace.state.tree import Namespace
 
 
 @dataclass(frozen=True, slots=True)

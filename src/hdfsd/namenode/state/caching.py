@@ -8,17 +8,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Sequence
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.replicas.caching import CachingSettings
 from hdfsd.base.errors import IOFault
 from hdfsd.base.ids import BlockId
-from hdfsd.blocks.datanodes import describe
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.replicas.caching import CachingSettings
+from hdfsd.namenode.blocks.datanodes import describe
+from hdfsd.namenode.blocks.manager import BlockManager
+from hdfsd.namenode.namespace.query.cache_statistics import CacheStatistics
+from hdfsd.namenode.namespace.state.tree import Namespace
 from hdfsd.namenode.state.cache_scan import length_at, scan
-from hdfsd.namespace.query.cache_statistics import CacheStatistics
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import datanode, hdfs
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import datanode, hdfs
 
 _NEVER = -1
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from hdfsd.erasure.layout import Layout
-from hdfsd.erasure.policies import verify_topology
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.wire.messages import hdfs
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.erasure.policies import verify_topology
+from hdfsd.protocol.wire.messages import hdfs
 
 
 def enabled(state: NameNodeState) -> dict[str, Layout]:

@@ -7,15 +7,15 @@ from collections.abc import Generator
 import numpy as np
 
 from hdfsd.base.ids import FIRST_BLOCK_ID
-from hdfsd.blocks import block_columns
-from hdfsd.blocks.block_columns import BlockColumns
-from hdfsd.blocks.blockmap import NO_ROW, SEQUENTIAL_END
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.erasure.layout import UNITS_MAX
-from hdfsd.namespace.state.inode import FILE
-from hdfsd.namespace.state.inode_columns import Integers, blocks_of, indexed_rows, sums
-from hdfsd.namespace.state.settled_files import SettledFiles
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.namenode.blocks import block_columns
+from hdfsd.namenode.blocks.block_columns import BlockColumns
+from hdfsd.namenode.blocks.blockmap import NO_ROW, SEQUENTIAL_END
+from hdfsd.namenode.blocks.manager import BlockManager
+from hdfsd.namenode.namespace.state.inode_columns import Integers, blocks_of, indexed_rows, sums
+from hdfsd.namenode.namespace.state.settled_files import SettledFiles
+from hdfsd.namenode.namespace.state.tables.inode import FILE
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.erasure.layout import UNITS_MAX
 
 
 class LoadedBlocks:

@@ -7,18 +7,18 @@ from __future__ import annotations
 from functools import lru_cache
 
 from hdfsd.base.errors import IllegalArgument
-from hdfsd.editlog.fields import read_acl_list, write_acl_list
-from hdfsd.editlog.ops import AclEntry, PermissionStatus
+from hdfsd.journal.editlog.fields import read_acl_list, write_acl_list
+from hdfsd.journal.editlog.ops import AclEntry, PermissionStatus
+from hdfsd.namenode.namespace.checks import zones
+from hdfsd.namenode.namespace.mutate.names import Modes, inherit
+from hdfsd.namenode.namespace.state import acl
+from hdfsd.namenode.namespace.state.containing_snapshots import newest_snapshot
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY
+from hdfsd.namenode.namespace.state.tables.snapshot import NO_SNAPSHOT
+from hdfsd.namenode.namespace.state.tables.usage_by_type import of_striped
+from hdfsd.namenode.namespace.state.tree import Namespace
 from hdfsd.namenode.state.write_replies import packed
-from hdfsd.namespace.checks import zones
-from hdfsd.namespace.mutate.names import Modes, inherit
-from hdfsd.namespace.state import acl
-from hdfsd.namespace.state.containing_snapshots import newest_snapshot
-from hdfsd.namespace.state.inode import DIRECTORY
-from hdfsd.namespace.state.snapshot import NO_SNAPSHOT
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.namespace.state.usage_by_type import of_striped
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 
 EMPTY_CREATE_REPLY = packed(client_namenode.CreateResponseProto())
 

@@ -6,13 +6,13 @@ from __future__ import annotations
 from hdfsd.base import native
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId, TxId
-from hdfsd.blocks.manager import BlockManager
+from hdfsd.namenode.blocks.manager import BlockManager
+from hdfsd.namenode.namespace.apply import is_settled, set_times
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.namenode.standby.replay import Edits
 from hdfsd.namenode.state import native_changes
 from hdfsd.namenode.state.native_settings import may_use_extension
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namespace.apply import is_settled, set_times
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.standby.replay import Edits
 
 _Step = tuple[int, int, tuple[int, int, int], tuple[int, int] | None, bool]
 """One change of a block (`Step` in native/src/namenode/block_changes.rs)."""

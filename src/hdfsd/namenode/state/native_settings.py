@@ -11,7 +11,7 @@ from dataclasses import fields, is_dataclass
 from typing import Any
 
 from hdfsd.base import native
-from hdfsd.config.settings.namespace import Limits
+from hdfsd.base.config.settings.namespace import Limits
 
 _last: tuple[Limits | None, bool] = None, False
 """The settings that were judged last, and the result. They change only by a reconfiguration."""

@@ -15,9 +15,9 @@ from __future__ import annotations
 from collections import deque
 from typing import Generic, NamedTuple, TypeVar
 
-from hdfsd.config.sizes import ORDINARY, Sizes
-from hdfsd.rpc.frames import CALL_ID_MAX
-from hdfsd.rpc.repeats import CLIENT_ID_BYTES
+from hdfsd.base.config.sizes import ORDINARY, Sizes
+from hdfsd.protocol.rpc.frames import CALL_ID_MAX
+from hdfsd.protocol.rpc.late_calls.repeats import CLIENT_ID_BYTES
 
 EXPIRY_INTERVAL_MS = 1_000
 """How often `add` looks for expired entries."""

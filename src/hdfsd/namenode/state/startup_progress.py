@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import Any
 
-from hdfsd.blocks.safemode import SafeMode
+from hdfsd.namenode.blocks.safemode import SafeMode
 
 
 class Phase(Enum):

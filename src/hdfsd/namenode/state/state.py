@@ -11,35 +11,24 @@ from functools import partial
 from typing import Any, Protocol
 
 from hdfsd.base import native
+from hdfsd.base.config.replicas.caching import CachingSettings
+from hdfsd.base.config.settings.namenode import NameNodeSettings
+from hdfsd.base.config.sizes import Sizes
 from hdfsd.base.errors import IllegalArgument, InvariantBroken, StandbyError
 from hdfsd.base.ids import InodeId, NamespaceInfo, TxId
 from hdfsd.base.priorities import Scheduler
-from hdfsd.blocks import events
-from hdfsd.blocks.blockmap import NO_ROW
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.replicas.caching import CachingSettings
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.config.sizes import Sizes
-from hdfsd.editlog import codec, receipts
-from hdfsd.editlog.limits import check_loadable
-from hdfsd.editlog.ops import CloseOp, EditOp, SetXAttrOp
-from hdfsd.editlog.receipts import CallReader, Receipt
-from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.namenode.state.caching import Caching
-from hdfsd.namenode.state.edit_counts import EditCounts
-from hdfsd.namenode.state.retry_cache import KnownCall, RetryCache
-from hdfsd.namenode.state.startup_progress import StartupProgress
-from hdfsd.namenode.state.write_replies import (
-    Created,
-    Remembered,
-    known_from,
-    recalled_from,
-)
-from hdfsd.namespace import histories, ways_back
-from hdfsd.namespace.apply import apply, free_next
-from hdfsd.namespace.state import attributes, removal
-from hdfsd.namespace.state import snapshot_history as history
-from hdfsd.namespace.state.effects import (
+from hdfsd.journal.editlog import codec, receipts
+from hdfsd.journal.editlog.limits import check_loadable
+from hdfsd.journal.editlog.ops import CloseOp, EditOp, SetXAttrOp
+from hdfsd.journal.editlog.receipts import CallReader, Receipt
+from hdfsd.namenode.blocks import events
+from hdfsd.namenode.blocks.blockmap import NO_ROW
+from hdfsd.namenode.blocks.manager import BlockManager
+from hdfsd.namenode.history import histories, ways_back
+from hdfsd.namenode.namespace.apply import apply, free_next
+from hdfsd.namenode.namespace.state import attributes, removal
+from hdfsd.namenode.namespace.state import snapshot_history as history
+from hdfsd.namenode.namespace.state.effects import (
     BlockCopied,
     BlockGivenUp,
     BlockReopened,
@@ -52,8 +41,19 @@ from hdfsd.namespace.state.effects import (
     ReplicationChanged,
     SnapshotsChanged,
 )
-from hdfsd.namespace.state.inode import FILE, Permission
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.namenode.namespace.state.tables.inode import FILE, Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.namenode.state.allowed_calls import HAState
+from hdfsd.namenode.state.caching import Caching
+from hdfsd.namenode.state.edit_counts import EditCounts
+from hdfsd.namenode.state.retry_cache import KnownCall, RetryCache
+from hdfsd.namenode.state.startup_progress import StartupProgress
+from hdfsd.namenode.state.write_replies import (
+    Created,
+    Remembered,
+    known_from,
+    recalled_from,
+)
 
 RETRY_ENTRIES_MAX = 300_000
 NATIVE_RETRY_ENTRIES_MAX = 1_000_000

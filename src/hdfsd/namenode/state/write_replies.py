@@ -14,22 +14,22 @@ from typing import NamedTuple
 from hdfsd.base.errors import LeaseExpired, RetriableError
 from hdfsd.base.ids import BlockId
 from hdfsd.base.tokens import DelegationTokenIdentifier, Token
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.editlog import ops
-from hdfsd.editlog.ops import EditOp
-from hdfsd.editlog.receipts import Outcome, Receipt, encode_error
-from hdfsd.namespace.checks import zones
-from hdfsd.namespace.checks.resolve import is_raw_path
-from hdfsd.namespace.query import status as query
-from hdfsd.namespace.query.snapshots import snapshot_path
-from hdfsd.namespace.state import attributes
-from hdfsd.namespace.state.acl import split
-from hdfsd.namespace.state.inode import NO_ROW, FileLayout, Permission
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.security.tokens.encoding import HDFS_KIND, to_proto, write_identifier
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import Message, acl, client_namenode, hdfs, security
-from hdfsd.wire.services import CLIENT_PROTOCOL, NAMENODE_PROTOCOL, PROTOCOLS
+from hdfsd.journal.editlog import ops
+from hdfsd.journal.editlog.ops import EditOp
+from hdfsd.journal.editlog.receipts import Outcome, Receipt, encode_error
+from hdfsd.namenode.blocks.manager import BlockManager
+from hdfsd.namenode.namespace.checks import zones
+from hdfsd.namenode.namespace.checks.resolve import is_raw_path
+from hdfsd.namenode.namespace.query import status as query
+from hdfsd.namenode.namespace.query.snapshots import snapshot_path
+from hdfsd.namenode.namespace.state import attributes
+from hdfsd.namenode.namespace.state.acl import split
+from hdfsd.namenode.namespace.state.tables.inode import NO_ROW, FileLayout, Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.security.tokens.encoding import HDFS_KIND, to_proto, write_identifier
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import Message, acl, client_namenode, hdfs, security
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, NAMENODE_PROTOCOL, PROTOCOLS
 
 NO_OFFSET = (1 << 64) - 1
 """The value -1 as an unsigned number. It is the offset in a located block that describes a

@@ -9,8 +9,8 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.ports.disk import Disk
+from hdfsd.base.config.settings.namenode import NameNodeSettings
+from hdfsd.base.ports.disk import Disk
 
 CRASHED = "hdfsd-crashed"
 CAUSE_BYTES_MAX = 500

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from hdfsd.base.errors import CorruptData
-from hdfsd.ports.disk import DAMAGE_ERRORS
+from hdfsd.base.ports.disk import DAMAGE_ERRORS
 
 
 def is_damage(error: Exception) -> bool:

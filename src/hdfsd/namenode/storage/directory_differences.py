@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from hdfsd.base.ids import TxId
-from hdfsd.editlog import files
+from hdfsd.journal.editlog import files
 
 UNFINISHED_IMAGE = "fsimage.ckpt"
 

@@ -13,7 +13,13 @@ from collections.abc import Awaitable, Callable
 
 from hdfsd.base.errors import HdfsdError, StorageError
 from hdfsd.base.ids import TxId
-from hdfsd.editlog import files
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.storage.name_version import VERSION, in_current_layout, read_version, write_version
+from hdfsd.base.storage.upgrade_states import CURRENT, SEEN_TXID
+from hdfsd.journal.editlog import files
+from hdfsd.journal.history.lineage_file import read_lineage
+from hdfsd.namenode.history.image_lineage import store_lineage
+from hdfsd.namenode.history.mixed_histories import copy_starts, require_same_edits
 from hdfsd.namenode.state.tasks import Tasks
 from hdfsd.namenode.storage.directory_differences import (
     Differences,
@@ -21,13 +27,7 @@ from hdfsd.namenode.storage.directory_differences import (
     image_differences,
 )
 from hdfsd.namenode.storage.file_copies import read_pieces, with_digest, write_pieces
-from hdfsd.namenode.storage.image_lineage import store_lineage
-from hdfsd.namenode.storage.mixed_histories import copy_starts, require_same_edits
 from hdfsd.namenode.storage.name_directories import NameStorage, make_directory
-from hdfsd.ports.disk import Disk
-from hdfsd.storage.lineage_file import read_lineage
-from hdfsd.storage.name_version import VERSION, in_current_layout, read_version, write_version
-from hdfsd.storage.upgrade_states import CURRENT, SEEN_TXID
 
 log = logging.getLogger(__name__)
 

@@ -7,13 +7,13 @@ from collections.abc import AsyncIterable, AsyncIterator
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION
-from hdfsd.editlog import files
-from hdfsd.editlog.segment import HEADER_BYTES
-from hdfsd.editlog.segment_end import EndFinder
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.storage.small_files import check_header
+from hdfsd.journal.editlog import files
+from hdfsd.journal.editlog.segment import HEADER_BYTES
+from hdfsd.journal.editlog.segment_end import EndFinder
 from hdfsd.namenode.storage.file_copies import PIECE_BYTES, with_digest
 from hdfsd.namenode.storage.name_directories import MD5_BYTES_MAX, parse_digest
-from hdfsd.ports.disk import Disk
-from hdfsd.storage.small_files import check_header
 
 READ_COST_BYTES = 16 << 10
 """The least that one read counts against the rate, because a small file costs a seek too."""

@@ -8,7 +8,7 @@ from functools import partial
 from hashlib import md5
 
 from hdfsd.base.errors import CorruptData
-from hdfsd.ports.disk import Disk
+from hdfsd.base.ports.disk import Disk
 
 PIECE_BYTES = 1 << 20
 SYNC_BYTES = 8 << 20

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.namenode.storage.name_directories import NameStorage
 
 log = logging.getLogger(__name__)

@@ -9,16 +9,16 @@ from __future__ import annotations
 import logging
 from collections.abc import Awaitable, Callable
 
+from hdfsd.base.config.settings.namespace import Limits
+from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import TxId
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.config.sizes import ORDINARY, Sizes
-from hdfsd.image.load import load
-from hdfsd.image.repairs import reported
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.ports.disk import Disk
-from hdfsd.ports.forked_writer import SnapshotWriter
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.ports.forked_writer import SnapshotWriter
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.repairs import reported
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
 
 log = logging.getLogger(__name__)
 

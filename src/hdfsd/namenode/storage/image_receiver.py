@@ -14,10 +14,10 @@ from hashlib import md5
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import TxId
+from hdfsd.base.ports.disk import AppendFile, Disk
+from hdfsd.base.ports.forked_writer import WrittenFile
+from hdfsd.base.storage.parallel_copies import ParallelCopies
 from hdfsd.namenode.storage.file_copies import SYNC_BYTES
-from hdfsd.ports.disk import AppendFile, Disk
-from hdfsd.ports.forked_writer import WrittenFile
-from hdfsd.storage.parallel_copies import ParallelCopies
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,9 +9,9 @@ import logging
 import re
 from collections.abc import Collection, Iterable, Iterator
 
-from hdfsd.editlog import files
-from hdfsd.ports.disk import Disk
-from hdfsd.storage.upgrade_states import CURRENT
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.storage.upgrade_states import CURRENT
+from hdfsd.journal.editlog import files
 
 log = logging.getLogger(__name__)
 

@@ -19,13 +19,27 @@ from dataclasses import dataclass
 from errno import ENOSPC
 from hashlib import md5
 
+from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.errors import CorruptData, HdfsdError, LinkError, StorageError
 from hdfsd.base.ids import NamespaceInfo, TxId
-from hdfsd.config.sizes import ORDINARY, Sizes
-from hdfsd.editlog import files
+from hdfsd.base.ports.disk import Disk, DiskLock
+from hdfsd.base.ports.forked_writer import SnapshotLost, SnapshotWriter, WrittenFile
+from hdfsd.base.storage.long_lists import select
+from hdfsd.base.storage.mount_points import Mounts, remedy
+from hdfsd.base.storage.name_version import (
+    VERSION,
+    in_current_layout,
+    read_version,
+    remove_current,
+    require_current_layout,
+    write_version,
+)
+from hdfsd.base.storage.upgrade_states import ARRIVING, CURRENT, PREVIOUS, SEEN_TXID
+from hdfsd.journal.editlog import files
+from hdfsd.journal.history.lineage import UNKNOWN, Lineage
+from hdfsd.namenode.history.image_lineage import for_new_image, store_lineage
 from hdfsd.namenode.storage.damage import Damage
 from hdfsd.namenode.storage.image_check import CheckImage
-from hdfsd.namenode.storage.image_lineage import for_new_image, store_lineage
 from hdfsd.namenode.storage.image_receiver import Announced, IncomingImage
 from hdfsd.namenode.storage.needed_directories import Needs
 from hdfsd.namenode.storage.stored_segments import (
@@ -35,20 +49,6 @@ from hdfsd.namenode.storage.stored_segments import (
     names_in,
     purge_segments,
 )
-from hdfsd.ports.disk import Disk, DiskLock
-from hdfsd.ports.forked_writer import SnapshotLost, SnapshotWriter, WrittenFile
-from hdfsd.storage.lineage import UNKNOWN, Lineage
-from hdfsd.storage.long_lists import select
-from hdfsd.storage.mount_points import Mounts, remedy
-from hdfsd.storage.name_version import (
-    VERSION,
-    in_current_layout,
-    read_version,
-    remove_current,
-    require_current_layout,
-    write_version,
-)
-from hdfsd.storage.upgrade_states import ARRIVING, CURRENT, PREVIOUS, SEEN_TXID
 
 log = logging.getLogger(__name__)
 

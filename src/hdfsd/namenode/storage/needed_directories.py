@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 
 
 @dataclass(frozen=True, slots=True)

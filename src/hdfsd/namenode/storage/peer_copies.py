@@ -9,18 +9,18 @@ from functools import partial
 from typing import Any
 from urllib.parse import urlencode
 
+from hdfsd.base.config.nameservices import NameNodeAddresses
+from hdfsd.base.config.settings.namenode import NameNodeSettings
+from hdfsd.base.config.web_addresses import url_of
 from hdfsd.base.errors import HdfsdError, StorageError
 from hdfsd.base.ids import Address, NamespaceInfo, TxId
-from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.config.web_addresses import url_of
-from hdfsd.editlog import files
-from hdfsd.namenode.storage.image_lineage import offered_lineage
+from hdfsd.base.ports.http import HttpClient, HttpReply
+from hdfsd.journal.editlog import files
+from hdfsd.namenode.history.image_lineage import offered_lineage
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.ports.http import HttpClient, HttpReply
-from hdfsd.rpc.client import RpcClient
-from hdfsd.wire.messages import Message, hdfs_server, namenode
-from hdfsd.wire.storage_info import from_namespace_message
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.messages import Message, hdfs_server, namenode
+from hdfsd.protocol.wire.storage_info import from_namespace_message
 
 log = logging.getLogger(__name__)
 

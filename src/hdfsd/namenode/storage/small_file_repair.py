@@ -9,13 +9,13 @@ from contextlib import suppress
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import NamespaceInfo
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.storage.name_version import VERSION, parse_version, render_version
+from hdfsd.base.storage.small_files import read_healed, seal_of, unflipped_unless_edited
+from hdfsd.base.storage.upgrade_states import CURRENT, RESTORED, SEEN_TXID
+from hdfsd.namenode.history.ways_back import WayBack
 from hdfsd.namenode.storage.damage import is_damage
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namespace.ways_back import WayBack
-from hdfsd.ports.disk import Disk
-from hdfsd.storage.name_version import VERSION, parse_version, render_version
-from hdfsd.storage.small_files import read_healed, seal_of, unflipped_unless_edited
-from hdfsd.storage.upgrade_states import CURRENT, RESTORED, SEEN_TXID
 
 log = logging.getLogger(__name__)
 

@@ -10,10 +10,10 @@ from __future__ import annotations
 from contextlib import suppress
 
 from hdfsd.base.errors import CorruptData
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.storage.name_version import VERSION
+from hdfsd.base.storage.upgrade_states import CURRENT, TEMPORARY, has_content
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.ports.disk import Disk
-from hdfsd.storage.name_version import VERSION
-from hdfsd.storage.upgrade_states import CURRENT, TEMPORARY, has_content
 
 
 def lock_usable(disk: Disk, storage: NameStorage, *, has_journal: bool) -> None:

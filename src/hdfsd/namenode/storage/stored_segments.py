@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from heapq import merge
 
+from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.ids import TxId
-from hdfsd.config.sizes import ORDINARY, Sizes
-from hdfsd.editlog import files
-from hdfsd.ports.disk import Disk
-from hdfsd.storage.long_lists import in_steps, select
-from hdfsd.storage.upgrade_states import CURRENT
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.storage.long_lists import in_steps, select
+from hdfsd.base.storage.upgrade_states import CURRENT
+from hdfsd.journal.editlog import files
 
 Stored = tuple[files.SegmentFile, str]
 """A segment and the path of its longest copy."""

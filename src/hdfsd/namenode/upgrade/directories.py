@@ -10,13 +10,10 @@ import logging
 from collections.abc import Collection, Mapping, Sequence
 
 from hdfsd.base.ids import NamespaceInfo
-from hdfsd.namenode.storage.name_directories import DIRECTORY_MODE, NameStorage, make_directory
-from hdfsd.namenode.upgrade import plan as upgrade_plan
-from hdfsd.namenode.upgrade.plan import Follow, States
-from hdfsd.ports.disk import Disk
-from hdfsd.storage import upgrade_states as upgrade
-from hdfsd.storage.name_version import VERSION, read_version, write_version
-from hdfsd.storage.upgrade_states import (
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.storage import upgrade_states as upgrade
+from hdfsd.base.storage.name_version import VERSION, read_version, write_version
+from hdfsd.base.storage.upgrade_states import (
     CURRENT,
     FINALIZED_TMP,
     PREVIOUS,
@@ -26,6 +23,9 @@ from hdfsd.storage.upgrade_states import (
     Directories,
     Repair,
 )
+from hdfsd.namenode.storage.name_directories import DIRECTORY_MODE, NameStorage, make_directory
+from hdfsd.namenode.upgrade import plan as upgrade_plan
+from hdfsd.namenode.upgrade.plan import Follow, States
 
 log = logging.getLogger(__name__)
 

@@ -12,31 +12,31 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
 
+from hdfsd.base.config.nameservices import SharedDirectory
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import CorruptData, HdfsdError, IOFault, StorageError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, NamespaceInfo
-from hdfsd.config.nameservices import SharedDirectory
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
+from hdfsd.base.ports.forked_writer import SnapshotWriter
+from hdfsd.base.ports.journal_upgrade import JournalUpgrade
+from hdfsd.base.ports.process import ProcessPorts
+from hdfsd.base.storage import version_file
+from hdfsd.base.storage.name_version import require_upgradable
 from hdfsd.namenode.background.loader import load_with_settings, replay_local
 from hdfsd.namenode.edits.local_edits import LocalEdits
-from hdfsd.namenode.edits.same_history import require_history_of
 from hdfsd.namenode.edits.shared_journal import open_journal
+from hdfsd.namenode.history.histories import history_of
+from hdfsd.namenode.history.mixed_histories import require_same_edits
+from hdfsd.namenode.history.reached_txid import require_reached
+from hdfsd.namenode.history.same_history import require_history_of
+from hdfsd.namenode.history.way_back_marks import mark_way_back
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.standby.tailer import Tailer
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.namenode.storage.mixed_histories import require_same_edits
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namenode.storage.reached_txid import require_reached
-from hdfsd.namenode.storage.way_back_marks import mark_way_back
 from hdfsd.namenode.upgrade import plan as upgrade_plan
 from hdfsd.namenode.upgrade.directories import UpgradeDirectories, name_directories
 from hdfsd.namenode.upgrade.shared_edits import open_shared_upgrade, repair_shared
-from hdfsd.namespace.histories import history_of
-from hdfsd.ports.forked_writer import SnapshotWriter
-from hdfsd.ports.journal_upgrade import JournalUpgrade
-from hdfsd.ports.process import ProcessPorts
-from hdfsd.standby.tailer import Tailer
-from hdfsd.storage import version_file
-from hdfsd.storage.name_version import require_upgradable
 
 log = logging.getLogger(__name__)
 

@@ -7,10 +7,10 @@ import json
 import logging
 from collections.abc import Sequence
 
+from hdfsd.base.config.web_addresses import url_of
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import Address
-from hdfsd.config.web_addresses import url_of
-from hdfsd.ports.http import HttpClient
+from hdfsd.base.ports.http import HttpClient
 
 log = logging.getLogger(__name__)
 

@@ -6,11 +6,11 @@ import asyncio
 import logging
 from collections.abc import Callable
 
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.ports.journal_upgrade import JournalUpgrade
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.upgrade.directories import name_directories
-from hdfsd.ports.disk import Disk
-from hdfsd.ports.journal_upgrade import JournalUpgrade
 
 log = logging.getLogger(__name__)
 

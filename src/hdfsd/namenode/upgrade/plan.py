@@ -14,8 +14,8 @@ from enum import Enum
 
 from hdfsd.base.errors import InconsistentStorage, IOFault
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, NamespaceInfo
-from hdfsd.storage import upgrade_states as upgrade
-from hdfsd.storage.upgrade_states import PREVIOUS, Directories, Repair
+from hdfsd.base.storage import upgrade_states as upgrade
+from hdfsd.base.storage.upgrade_states import PREVIOUS, Directories, Repair
 
 
 class Follow(Enum):

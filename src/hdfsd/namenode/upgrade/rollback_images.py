@@ -11,13 +11,13 @@ import logging
 
 from hdfsd.base.errors import StorageError
 from hdfsd.base.ids import TxId
-from hdfsd.editlog import files
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.ports.forked_writer import SnapshotLost
+from hdfsd.base.storage.upgrade_states import CURRENT
+from hdfsd.journal.editlog import files
 from hdfsd.namenode.storage.file_copies import read_pieces, write_pieces
 from hdfsd.namenode.storage.image_check import CheckImage
 from hdfsd.namenode.storage.name_directories import NameStorage, StoredImage
-from hdfsd.ports.disk import Disk
-from hdfsd.ports.forked_writer import SnapshotLost
-from hdfsd.storage.upgrade_states import CURRENT
 
 log = logging.getLogger(__name__)
 

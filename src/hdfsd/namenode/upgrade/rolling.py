@@ -13,7 +13,9 @@ from collections.abc import Awaitable, Callable
 
 from hdfsd.base.errors import HdfsdError, InvariantBroken, IOFault, StorageError
 from hdfsd.base.ids import NamespaceInfo, TxId
-from hdfsd.editlog.ops import (
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.storage.name_version import in_current_layout, require_upgradable, written_layout
+from hdfsd.journal.editlog.ops import (
     EditOp,
     EndLogSegmentOp,
     RollingUpgradeFinalizeOp,
@@ -21,6 +23,8 @@ from hdfsd.editlog.ops import (
 )
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.calls.handler_context import HandlerContext
+from hdfsd.namenode.standby.checkpointer import Checkpointer
+from hdfsd.namenode.standby.image_upload import ROLLBACK_IMAGE, SavedImage
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.state.tasks import Tasks
@@ -28,13 +32,9 @@ from hdfsd.namenode.storage.name_directories import NameStorage, StoredImage
 from hdfsd.namenode.upgrade.directories import name_directories
 from hdfsd.namenode.upgrade.plan import check_no_upgrade
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
-from hdfsd.ports.disk import Disk
-from hdfsd.rpc.call import Call
-from hdfsd.standby.checkpointer import Checkpointer
-from hdfsd.standby.image_upload import ROLLBACK_IMAGE, SavedImage
-from hdfsd.storage.name_version import in_current_layout, require_upgradable, written_layout
-from hdfsd.wire.messages import client_namenode, hdfs
-from hdfsd.wire.methods import Category
+from hdfsd.protocol.rpc.call import Call
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
+from hdfsd.protocol.wire.methods import Category
 
 log = logging.getLogger(__name__)
 

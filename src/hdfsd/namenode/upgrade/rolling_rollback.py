@@ -14,23 +14,17 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import CorruptData, NotBuilt, StorageError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, BlockId, GenStamp, NamespaceInfo, TxId
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.editlog import codec, files, ops
-from hdfsd.editlog.frames import offset_of
-from hdfsd.erasure.layout import UNITS_MAX
-from hdfsd.image.load import load
-from hdfsd.image.repairs import reported
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
-from hdfsd.namenode.edits.same_history import newest_history, require_history_of
+from hdfsd.base.ports.forked_writer import SnapshotWriter
+from hdfsd.base.ports.journal import DiscardingJournal, EditsChunk, Journal
+from hdfsd.base.ports.process import ProcessPorts
+from hdfsd.base.storage.upgrade_states import CURRENT
+from hdfsd.journal.editlog import codec, files, ops
+from hdfsd.journal.editlog.frames import offset_of
 from hdfsd.namenode.edits.shared_journal import open_journal
-from hdfsd.namenode.state.state import new_namespace
-from hdfsd.namenode.storage.name_directories import IMAGE, NameStorage, StoredImage
-from hdfsd.namenode.upgrade.rollback_images import RollbackImages
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.histories import (
+from hdfsd.namenode.history.histories import (
     CURE,
     TOKEN_BYTES,
     Fork,
@@ -41,12 +35,18 @@ from hdfsd.namespace.histories import (
     op_to_originate,
     ops_to_repeat,
 )
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.namespace.ways_back import WayBack
-from hdfsd.ports.forked_writer import SnapshotWriter
-from hdfsd.ports.journal import DiscardingJournal, EditsChunk, Journal
-from hdfsd.ports.process import ProcessPorts
-from hdfsd.storage.upgrade_states import CURRENT
+from hdfsd.namenode.history.same_history import newest_history, require_history_of
+from hdfsd.namenode.history.ways_back import WayBack
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.repairs import reported
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.apply import apply
+from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.namenode.state.state import new_namespace
+from hdfsd.namenode.storage.name_directories import IMAGE, NameStorage, StoredImage
+from hdfsd.namenode.upgrade.rollback_images import RollbackImages
+from hdfsd.protocol.erasure.layout import UNITS_MAX
 
 log = logging.getLogger(__name__)
 

@@ -4,20 +4,20 @@ from __future__ import annotations
 
 import logging
 
+from hdfsd.base.config.nameservices import BookKeeperAddress, SharedDirectory
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.ids import NamespaceInfo
-from hdfsd.bookkeeper.upgrade import BookKeeperUpgrade
-from hdfsd.config.nameservices import BookKeeperAddress, SharedDirectory
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.ports.disk import Disk
+from hdfsd.base.ports.journal_upgrade import JournalUpgrade
+from hdfsd.base.ports.process import ProcessPorts
+from hdfsd.base.ports.shared_files import Names
+from hdfsd.base.storage import version_file
+from hdfsd.base.storage.upgrade_states import SEEN_TXID, TEMPORARY, check_can_roll_back
+from hdfsd.journal.bookkeeper.upgrade import BookKeeperUpgrade
+from hdfsd.journal.quorum.upgrade import QuorumUpgrade
+from hdfsd.journal.shared_dir.segments import COMMITTED, WRITER
 from hdfsd.namenode.edits.shared_journal import open_channels, open_ledgers
 from hdfsd.namenode.upgrade.directories import UpgradeDirectories
-from hdfsd.ports.disk import Disk
-from hdfsd.ports.journal_upgrade import JournalUpgrade
-from hdfsd.ports.process import ProcessPorts
-from hdfsd.ports.shared_files import Names
-from hdfsd.quorum.upgrade import QuorumUpgrade
-from hdfsd.shared_dir.segments import COMMITTED, WRITER
-from hdfsd.storage import version_file
-from hdfsd.storage.upgrade_states import SEEN_TXID, TEMPORARY, check_can_roll_back
 
 log = logging.getLogger(__name__)
 

@@ -16,7 +16,7 @@ from pprint import pformat
 
 import pytest
 
-from hdfsd.fs.filesystems import FileSystems
+from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.io.site import configuration_of
 from tests.conftest import ROOT
 from tests.soak import budget

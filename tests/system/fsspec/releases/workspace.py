@@ -7,9 +7,9 @@ import zlib
 from collections.abc import Iterator
 from pathlib import Path
 
-from hdfsd.fs.filesystem_types import FileStatus
-from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.wire.messages import client_namenode
+from hdfsd.client.fs.filesystem_types import FileStatus
+from hdfsd.client.fs.filesystems import HdfsFileSystem
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.system.fsspec.releases.programs import SOURCES, Program, content
 
 UNCHANGED_QUOTA = (1 << 63) - 1

@@ -12,7 +12,7 @@ import pytest
 
 from hdfsd.base import native
 from hdfsd.base.containers.name_column import copy_names, names_of, new_names
-from hdfsd.namespace.state.children import name_order
+from hdfsd.namenode.namespace.state.tables.children import name_order
 
 LENGTHS = (0, 1, 9, 10, 11, 12, 13, 21, 63, 64, 253, 254, 255, 256, 600)
 

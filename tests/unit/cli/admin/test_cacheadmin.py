@@ -10,7 +10,7 @@ import pytest
 from hdfsd.base.errors import IllegalArgument, InvalidRequest
 from hdfsd.base.java.formats import iso_date_text
 from hdfsd.cli.admin.cacheadmin import COMMANDS, main
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.support.fakes.daemon_calls import ONE, DaemonCalls, daemon_calls
 
 Capture = pytest.CaptureFixture[str]

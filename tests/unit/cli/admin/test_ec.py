@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from hdfsd.cli.admin.ec import main
-from hdfsd.wire.messages import acl, client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.messages import acl, client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 from tests.support.fakes.daemon_calls import ONE, daemon_calls
 from tests.support.fakes.small_namenode import HandlerRig
 

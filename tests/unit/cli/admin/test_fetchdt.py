@@ -8,8 +8,8 @@ import pytest
 
 from hdfsd.base.tokens import DelegationTokenIdentifier, Token
 from hdfsd.cli.admin.fetchdt import main
-from hdfsd.security.tokens.encoding import HDFS_KIND, write_identifier
-from hdfsd.security.tokens.token_files import token_file
+from hdfsd.protocol.security.tokens.encoding import HDFS_KIND, write_identifier
+from hdfsd.protocol.security.tokens.token_files import token_file
 
 Capture = pytest.CaptureFixture[str]
 IDENTIFIER = write_identifier(DelegationTokenIdentifier("alice", "ya\nrn", "", 1, 2, 3, 4))

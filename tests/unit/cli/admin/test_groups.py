@@ -6,9 +6,9 @@ import pytest
 
 from hdfsd.base.errors import StandbyError
 from hdfsd.cli.admin.groups import main
-from hdfsd.client.proxy import NameNodeProxy
-from hdfsd.wire.messages import Message, get_user_mappings
-from hdfsd.wire.services import GET_USER_MAPPINGS_PROTOCOL, PROTOCOLS
+from hdfsd.client.namenodes.proxy import NameNodeProxy
+from hdfsd.protocol.wire.messages import Message, get_user_mappings
+from hdfsd.protocol.wire.services import GET_USER_MAPPINGS_PROTOCOL, PROTOCOLS
 from tests.support.fakes.daemon_calls import CLUSTER, ONE
 
 Capture = pytest.CaptureFixture[str]

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import (
     AccessControl,
     ConfigError,
@@ -20,7 +21,6 @@ from hdfsd.base.errors import (
 )
 from hdfsd.base.ids import Address
 from hdfsd.cli.admin.haadmin import COMMANDS, HaAdmin, main
-from hdfsd.config.configuration import Configuration
 from hdfsd.failover.calls import ExtensionClient, RequestSource, ServiceStatus
 from hdfsd.failover.policy import ServiceState
 

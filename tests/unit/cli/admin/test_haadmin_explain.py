@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.nameservices import NameNodeAddresses
 from hdfsd.base.ids import Address
 from hdfsd.cli.admin.haadmin_explain import format_lines
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.failover.explanation import NodeReport, explanation, timing_of
 from hdfsd.failover.policy import ServiceState
+from hdfsd.failover.reports.explanation import NodeReport, explanation, timing_of
 
 WALL_MS = 1_700_000_000_000
 CONF = Configuration.parse(

@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.web_addresses import TlsAddress
 from hdfsd.base.errors import ConnectFailed
 from hdfsd.base.ids import Address
 from hdfsd.cli.admin import jmxget
 from hdfsd.cli.admin.jmxget import main
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.web_addresses import TlsAddress
 from tests.support.fakes.daemon_calls import CLUSTER
 
 Capture = pytest.CaptureFixture[str]

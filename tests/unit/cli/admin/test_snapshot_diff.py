@@ -6,7 +6,7 @@ import pytest
 
 from hdfsd.base.errors import SnapshotFault
 from hdfsd.cli.admin.snapshot_diff import main, snapshot_name
-from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
 from tests.support.fakes.snapshot_calls import HDFS, snapshot_calls
 
 Capture = pytest.CaptureFixture[str]

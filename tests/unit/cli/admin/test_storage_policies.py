@@ -8,7 +8,7 @@ import pytest
 
 from hdfsd.base.errors import ConnectFailed, FileNotFound, HadoopIllegalArgument, UnsupportedAction
 from hdfsd.cli.admin.storage_policies import COMMANDS, main
-from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
 from tests.support.fakes.daemon_calls import ONE, DaemonCalls, daemon_calls
 from tests.support.fakes.snapshot_calls import status
 

@@ -16,7 +16,7 @@ from hdfsd.cli.completion import path_candidates
 from hdfsd.cli.completion import sources as completion_sources
 from hdfsd.cli.completion.command import candidates, main, syntax_of
 from hdfsd.cli.main import COMMANDS
-from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
 from tests.support.fakes.daemon_calls import CLUSTER, DaemonCalls, daemon_calls
 from tests.support.fakes.snapshot_calls import status
 
@@ -58,7 +58,7 @@ def test_completion_imports_no_daemon_and_no_viewer() -> None:
     program = """
 import sys
 from hdfsd.cli.completion.command import syntax_of
-from hdfsd.base.java_options import DAEMONS
+from hdfsd.base.java.java_options import DAEMONS
 from hdfsd.cli.main import COMMANDS
 names = {*DAEMONS, "doctor", "journal", "migrate", "oev", "oiv", "usage"}
 assert all(map(syntax_of, names))
@@ -82,7 +82,6 @@ OFFERS = [
     ("oev -p ", "binary stats xml"),
     ("oiv -step ", ""),
     ("cluster status --", "--check --dir --help --json"),
-    ("sim --world di", "directory"),
 ]
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.command_syntax import PATH, Argument, Option, Source, Syntax, one_of
-from hdfsd.cli.common.generic_usage import GENERIC
 from hdfsd.cli.completion.next_word import Wanted, next_word
+from hdfsd.tools.console.generic_usage import GENERIC
 
 SERVICE = Argument("<serviceId>", Source.NAMENODES)
 TOOL = Syntax(

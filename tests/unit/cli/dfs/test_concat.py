@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.cli.dfs.shell import main
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.support.fakes.snapshot_calls import HDFS, snapshot_calls, status
 
 USAGE = "<target path> <src path> <src path> ..."

@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.cli.dfs.copy import Cp, Get
 from hdfsd.cli.dfs.copy_base import THREADS, WAITING_MAX
 from hdfsd.cli.dfs.file_copy import Attribute
 from hdfsd.cli.dfs.shell import main
-from hdfsd.config.configuration import Configuration
-from hdfsd.fs.filesystems import FileSystems
+from hdfsd.client.fs.filesystems import FileSystems
 
 Capture = pytest.CaptureFixture[str]
 FILES = 40

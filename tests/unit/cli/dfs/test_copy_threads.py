@@ -7,10 +7,10 @@ from functools import partial
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import HdfsdError
 from hdfsd.cli.dfs.copy_threads import CopyStopped, CopyThreads
-from hdfsd.config.configuration import Configuration
-from hdfsd.fs.filesystems import FileSystems
+from hdfsd.client.fs.filesystems import FileSystems
 
 CONF = Configuration.parse([], {})
 LONG_S = 60

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import AccessControl, HdfsdError
-from hdfsd.cli.common.paths_and_commands import Item, item_at
 from hdfsd.cli.dfs.file_copy import (
     PLAIN_ATTRIBUTES,
     Attribute,
@@ -18,9 +18,9 @@ from hdfsd.cli.dfs.file_copy import (
     refuse_one_raw,
     write_file,
 )
-from hdfsd.config.configuration import Configuration
-from hdfsd.fs.filesystems import FileSystems, LocalFileSystem
-from hdfsd.wire.messages import acl, client_namenode, xattr
+from hdfsd.client.fs.filesystems import FileSystems, LocalFileSystem
+from hdfsd.protocol.wire.messages import acl, client_namenode, xattr
+from hdfsd.tools.console.paths_and_commands import Item, item_at
 from tests.support.fakes.snapshot_calls import snapshot_calls, status
 
 OVERWRITE = CopyOptions(overwrite=True)

@@ -11,13 +11,13 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import IOFault
-from hdfsd.cli.common.paths_and_commands import item_at
 from hdfsd.cli.dfs.file_copy import CopyOptions, write_file
 from hdfsd.cli.dfs.shell import main
 from hdfsd.client.access import Access
 from hdfsd.client.acl_texts import parse_acl_spec
-from hdfsd.fs.filesystems import LocalFileSystem
-from hdfsd.fs.replaced_files import LocalFiles
+from hdfsd.client.fs.filesystems import LocalFileSystem
+from hdfsd.client.fs.replaced_files import LocalFiles
+from hdfsd.tools.console.paths_and_commands import item_at
 from tests.support.fakes.memory_clusters import memory_clusters
 from tests.unit.client.test_access import admitted
 from tests.unit.client.test_replacement import ORIGINALS, SHARED, Directory

@@ -6,7 +6,7 @@ import pytest
 
 from hdfsd.cli.dfs.shell import main
 from hdfsd.client.acl_texts import parse_acl_spec
-from hdfsd.wire.messages import acl, client_namenode, hdfs, xattr
+from hdfsd.protocol.wire.messages import acl, client_namenode, hdfs, xattr
 from tests.support.fakes.snapshot_calls import HDFS, SnapshotCalls, snapshot_calls, status
 
 Capture = pytest.CaptureFixture[str]

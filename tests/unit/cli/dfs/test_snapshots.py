@@ -6,7 +6,7 @@ import pytest
 
 from hdfsd.base.errors import SnapshotFault
 from hdfsd.cli.dfs.shell import main
-from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
 from tests.support.fakes.snapshot_calls import HDFS, snapshot_calls, status
 
 Capture = pytest.CaptureFixture[str]

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import HdfsdError, IOFault
-from hdfsd.cli.common.paths_and_commands import Item
 from hdfsd.cli.dfs.trash import Expunge, move_to_trash
-from hdfsd.config.configuration import Configuration
-from hdfsd.fs.filesystems import FileSystems, LocalFileSystem
+from hdfsd.client.fs.filesystems import FileSystems, LocalFileSystem
+from hdfsd.tools.console.paths_and_commands import Item
 
 
 class WithTrash(LocalFileSystem):

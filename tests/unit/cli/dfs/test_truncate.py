@@ -8,7 +8,7 @@ import pytest
 
 from hdfsd.cli.dfs import truncate as dfs_truncate
 from hdfsd.cli.dfs.shell import main
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.support.fakes.snapshot_calls import HDFS, snapshot_calls, status
 
 Capture = pytest.CaptureFixture[str]

@@ -8,7 +8,7 @@ import pytest
 
 from hdfsd.base.errors import AccessControl
 from hdfsd.cli.dfsadmin.command import COMMANDS, main
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.support.fakes.snapshot_calls import HDFS, snapshot_calls
 
 Capture = pytest.CaptureFixture[str]

@@ -8,7 +8,7 @@ import pytest
 
 from hdfsd.base.errors import AccessControl, ConnectFailed, IOFault
 from hdfsd.cli.dfsadmin.command import main
-from hdfsd.wire.messages import client_datanode, client_namenode, hdfs
+from hdfsd.protocol.wire.messages import client_datanode, client_namenode, hdfs
 from tests.support.fakes.daemon_calls import ONE, DaemonCalls, daemon_calls
 
 Capture = pytest.CaptureFixture[str]

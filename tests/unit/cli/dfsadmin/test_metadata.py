@@ -8,7 +8,7 @@ import pytest
 
 from hdfsd.base.errors import AccessControl, StandbyError
 from hdfsd.cli.dfsadmin.command import main
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.support.fakes.daemon_calls import CLUSTER, NN1, NN2, ONE, DaemonCalls, daemon_calls
 
 Capture = pytest.CaptureFixture[str]

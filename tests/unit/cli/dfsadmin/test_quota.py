@@ -6,7 +6,7 @@ import pytest
 
 from hdfsd.base.errors import FileNotFound
 from hdfsd.cli.dfsadmin.command import main
-from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
 from tests.support.fakes.daemon_calls import ONE, DaemonCalls, daemon_calls
 from tests.support.fakes.snapshot_calls import status
 

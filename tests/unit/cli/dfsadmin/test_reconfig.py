@@ -8,7 +8,7 @@ import pytest
 
 from hdfsd.base.errors import IOFault
 from hdfsd.cli.dfsadmin.command import main
-from hdfsd.wire.messages import client_namenode, reconfiguration
+from hdfsd.protocol.wire.messages import client_namenode, reconfiguration
 from tests.support.fakes.daemon_calls import ONE, DaemonCalls, daemon_calls
 from tests.unit.cli.dfsadmin.test_report import node
 

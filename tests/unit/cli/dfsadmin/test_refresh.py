@@ -7,7 +7,7 @@ import pytest
 from hdfsd.base.errors import AccessControl, IllegalArgument
 from hdfsd.cli.dfsadmin.command import main
 from hdfsd.cli.dfsadmin.refresh import REFRESHES
-from hdfsd.wire.messages import generic_refresh
+from hdfsd.protocol.wire.messages import generic_refresh
 from tests.support.fakes.daemon_calls import CLUSTER, NN1, NN2, ONE, DaemonCalls, daemon_calls
 
 Capture = pytest.CaptureFixture[str]

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from hdfsd.cli.dfsadmin.command import main
-from hdfsd.wire.messages import client_namenode, ha_service, hdfs
+from hdfsd.protocol.wire.messages import client_namenode, ha_service, hdfs
 from tests.support.fakes.daemon_calls import CLUSTER, ONE, DaemonCalls, daemon_calls
 
 Capture = pytest.CaptureFixture[str]

@@ -10,8 +10,8 @@ from hdfsd.base.errors import AccessControl, ConnectFailed
 from hdfsd.base.ids import Address
 from hdfsd.cli.dfsadmin import safe_mode
 from hdfsd.cli.dfsadmin.command import main
-from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.wire.messages import client_namenode
+from hdfsd.client.fs.filesystems import HdfsFileSystem
+from hdfsd.protocol.wire.messages import client_namenode
 
 Capture = pytest.CaptureFixture[str]
 HA = {

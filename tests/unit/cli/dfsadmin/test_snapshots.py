@@ -7,10 +7,10 @@ from contextlib import closing
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.cli.dfsadmin.command import main
-from hdfsd.config.configuration import Configuration
-from hdfsd.fs.filesystems import FileSystems, HdfsFileSystem
-from hdfsd.wire.messages import acl, client_namenode, hdfs
+from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
+from hdfsd.protocol.wire.messages import acl, client_namenode, hdfs
 from tests.support.fakes.daemon_calls import ONE, DaemonCalls, daemon_calls
 
 c = client_namenode

@@ -9,8 +9,8 @@ import pytest
 from hdfsd.base.errors import ConnectFailed, StandbyError
 from hdfsd.base.ids import Address
 from hdfsd.cli.dfsadmin.command import main
-from hdfsd.fs.filesystems import HdfsFileSystem
-from hdfsd.wire.messages import client_namenode
+from hdfsd.client.fs.filesystems import HdfsFileSystem
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.unit.cli.dfsadmin.test_safe_mode import CLUSTER
 
 Capture = pytest.CaptureFixture[str]

@@ -9,7 +9,7 @@ import pytest
 from hdfsd.base.errors import AccessControl, FileNotFound
 from hdfsd.cli.inspect import debug
 from hdfsd.cli.inspect.debug import COMMANDS, main
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.support.fakes.daemon_calls import ONE, DaemonCalls, daemon_calls
 from tests.support.fakes.snapshot_calls import status
 

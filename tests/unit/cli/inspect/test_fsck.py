@@ -16,7 +16,7 @@ import pytest
 from hdfsd.base.errors import ConnectFailed, OutcomeUnknown
 from hdfsd.cli import main as cli_main
 from hdfsd.cli.inspect.fsck import main
-from hdfsd.wire.messages import acl, client_namenode, ha_service, hdfs
+from hdfsd.protocol.wire.messages import acl, client_namenode, ha_service, hdfs
 from tests.support.fakes.daemon_calls import HA, ONE, DaemonCalls, daemon_calls
 
 c = client_namenode

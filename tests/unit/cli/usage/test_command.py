@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.image import sections
+from hdfsd.namenode.image import sections
 from tests.support.real.commands import HDFSD, run_hdfsd
 from tests.support.usage_images import NOW_MS, Planted
 

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from hdfsd.cli.usage.text import report_text
-from hdfsd.image.usage.growth import EarlierUsage
-from hdfsd.image.usage.report import report
+from hdfsd.namenode.image.usage.growth import EarlierUsage
+from hdfsd.namenode.image.usage.report import report
 from tests.support.usage_images import NOW_MS, Planted
 
 IMAGE = {

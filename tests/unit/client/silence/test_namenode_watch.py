@@ -7,10 +7,10 @@ from collections.abc import Awaitable
 
 import pytest
 
+from hdfsd.base.config.proxy_providers import ProxyProvider, Search
 from hdfsd.base.errors import DeadlineExceeded, NoSuchMethod
-from hdfsd.config.proxy_providers import ProxyProvider, Search
-from hdfsd.rpc.client import ClientLimits, RpcClient
-from hdfsd.rpc.retry import Backoff
+from hdfsd.protocol.rpc.calling.client import ClientLimits, RpcClient
+from hdfsd.protocol.rpc.calling.retry import Backoff
 from tests.support.fakes.scripted_namenodes import (
     ACTIVE,
     DELETE,

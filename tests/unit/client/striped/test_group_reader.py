@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.replicas.data_port import DataPortSecurity
 from hdfsd.base.errors import IOFault
 from hdfsd.client.file_reader import Span, read_file
 from hdfsd.client.striped.group_reader import StripedFile
-from hdfsd.config.replicas.data_port import DataPortSecurity
-from hdfsd.erasure.layout import Layout
+from hdfsd.protocol.erasure.layout import Layout
 from tests.support.fakes.striped_cluster import CELL, RS_3_2, StripedCluster
 
 STRIPE, GROUP = 3 * CELL, 12 * CELL

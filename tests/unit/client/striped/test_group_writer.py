@@ -11,7 +11,7 @@ import pytest
 
 from hdfsd.base.errors import IOFault
 from hdfsd.client import datanodes
-from hdfsd.erasure.layout import Layout
+from hdfsd.protocol.erasure.layout import Layout
 from tests.support.fakes.striped_cluster import CELL, RS_3_2, StripedCluster
 
 STRIPE, GROUP = 3 * CELL, 12 * CELL

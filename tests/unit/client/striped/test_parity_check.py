@@ -8,7 +8,7 @@ import pytest
 
 from hdfsd.base.errors import IOFault
 from hdfsd.client.striped import parity_check
-from hdfsd.wire.checksum import META_HEADER_BYTES, ChunkChecksum
+from hdfsd.protocol.wire.checksum import META_HEADER_BYTES, ChunkChecksum
 from tests.support.fakes.striped_cluster import CELL, RS_3_2, StripedCluster
 
 DATA = random.Random(1).randbytes(7 * CELL + 100)

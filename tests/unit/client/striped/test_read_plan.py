@@ -10,7 +10,7 @@ from hdfsd.client.striped.read_plan import (
     request_end,
     wanted_ranges,
 )
-from hdfsd.erasure.layout import Layout
+from hdfsd.protocol.erasure.layout import Layout
 
 LAYOUT = Layout("rs", 3, 2, 10)
 ALL = dict.fromkeys(range(5), 0)

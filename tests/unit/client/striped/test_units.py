@@ -7,9 +7,9 @@ import pytest
 from hdfsd.base.errors import PeerError
 from hdfsd.client.datanodes import name_of
 from hdfsd.client.striped.units import renewed_token, units_of
-from hdfsd.erasure.layout import Layout
-from hdfsd.wire.integers import uint64
-from hdfsd.wire.messages import hdfs
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.wire.integers import uint64
+from hdfsd.protocol.wire.messages import hdfs
 
 LAYOUT = Layout("rs", 3, 2, 4096)
 

@@ -6,7 +6,7 @@ import pytest
 
 from hdfsd.base.errors import IllegalArgument
 from hdfsd.client.striped import write_rules
-from hdfsd.erasure.layout import Layout
+from hdfsd.protocol.erasure.layout import Layout
 
 LAYOUT = Layout("rs", 3, 2, 4096)
 

@@ -9,18 +9,18 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import ConfigError, QuorumLost, StorageError
-from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.namenode import daemon as namenode
 from hdfsd.daemons.namenode.daemon import name_node, serve
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.io.http.server_and_client import RealHttpClient
 from hdfsd.namenode.server import NameNodeServer
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.connection import Caller
-from hdfsd.wire.messages import acl, client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.wire.messages import acl, client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 from tests.support.fakes.small_namenode import HA_KEYS, KEYS, settings
 
 c = client_namenode

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.nameservices import LOCAL, LOCATION
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import ConfigError, CorruptData, QuorumLost, StorageError
 from hdfsd.base.ids import TxId
-from hdfsd.config.nameservices import LOCAL, LOCATION
-from hdfsd.config.settings.namenode import NameNodeSettings
 from hdfsd.daemons.namenode import copied_edits
 from hdfsd.daemons.namenode.edits_location import (
     check_location,
@@ -23,8 +23,8 @@ from hdfsd.daemons.namenode.format import format_namenode
 from hdfsd.daemons.namenode.name_directories import FormatOptions, name_storage
 from hdfsd.daemons.namenode.shared_edits import initialize_shared_edits
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.editlog import segment
 from hdfsd.io.files.disk import RealDisk
+from hdfsd.journal.editlog import segment
 from hdfsd.namenode.edits.shared_journal import open_journal
 from tests.support.edit_frames import deletions
 from tests.support.fakes.small_namenode import settings

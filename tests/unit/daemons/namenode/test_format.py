@@ -12,6 +12,7 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import (
     ConfigError,
     ConnectFailed,
@@ -20,28 +21,27 @@ from hdfsd.base.errors import (
     StorageError,
 )
 from hdfsd.base.ids import NamespaceInfo, StorageInfo, TxId
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.settings.namenode import NameNodeSettings
+from hdfsd.base.storage.version_file import parse
 from hdfsd.daemons.namenode import bootstrap, copied_edits, name_directories, shared_edits
 from hdfsd.daemons.namenode import format as formatting
 from hdfsd.daemons.namenode.commands import COMMANDS
 from hdfsd.daemons.namenode.name_directories import FormatOptions, parse_options
 from hdfsd.daemons.real_ports import RealPorts
-from hdfsd.editlog import codec, segment
-from hdfsd.editlog.ops import DeleteOp, EndLogSegmentOp, StartLogSegmentOp
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.io.randomness import RealDice
+from hdfsd.journal.editlog import codec, segment
+from hdfsd.journal.editlog.ops import DeleteOp, EndLogSegmentOp, StartLogSegmentOp
+from hdfsd.namenode.blocks.manager import BlockManager
 from hdfsd.namenode.edits.local_edits import LocalEdits
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.state import inode_records
+from hdfsd.namenode.secondary import bootstrap as bootstrapping
 from hdfsd.namenode.services.namenode import namespace_info
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import new_namespace
 from hdfsd.namenode.storage.name_directories import NameStorage
-from hdfsd.namespace.state import inode_records
-from hdfsd.secondary import bootstrap as bootstrapping
-from hdfsd.storage.version_file import parse
-from hdfsd.wire.messages import hdfs_server, namenode
+from hdfsd.protocol.wire.messages import hdfs_server, namenode
 from tests.support.fakes.memory_journal import JournalContent
 from tests.support.fakes.small_namenode import HA_KEYS, INFO, settings
 from tests.support.whole_steps import load_image
@@ -283,7 +283,7 @@ class Peer:
 def with_peer(nest: Nest, **about: Any) -> Peer:
     peer = Peer(**about)
     nest.peer = peer
-    nest.monkeypatch.setattr("hdfsd.secondary.primary.RpcClient", peer.rpc)
+    nest.monkeypatch.setattr("hdfsd.namenode.secondary.primary.RpcClient", peer.rpc)
     return peer
 
 

@@ -11,10 +11,10 @@ import pytest
 
 from hdfsd.base.ids import Address
 from hdfsd.daemons.namenode.fsck_repairs import FsckRepairs
-from hdfsd.fsck.options import options_of
-from hdfsd.rpc.connection import Caller
-from hdfsd.rpc.policy import CallPolicy
-from hdfsd.wire.messages import Message
+from hdfsd.namenode.fsck.options import options_of
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.rpc.policy import CallPolicy
+from hdfsd.protocol.wire.messages import Message
 from tests.support.fakes.checked_files import CheckedFiles
 from tests.support.fakes.small_namenode import HandlerRig
 

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import IOFault
-from hdfsd.config.configuration import Configuration
 from hdfsd.daemons.namenode.operator_files import operator_files
 
 

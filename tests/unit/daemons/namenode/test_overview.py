@@ -8,7 +8,7 @@ import signal
 
 import pytest
 
-from hdfsd.config.configuration import Configuration
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.daemons.namenode import overview
 from hdfsd.daemons.namenode.overview import DoctorProcess
 from tests.support.waiting import wait_for

@@ -10,9 +10,9 @@ import pytest
 from hdfsd.base.errors import StorageError
 from hdfsd.base.ids import TxId
 from hdfsd.daemons.namenode.recovery_sources import _from_directories, _spooled
-from hdfsd.editlog import files
+from hdfsd.journal.editlog import files
+from hdfsd.journal.quorum.whole_segments import fetch_copies, finalized_segments
 from hdfsd.namenode.edits.edit_recovery import Edit, read_segment
-from hdfsd.quorum.whole_segments import fetch_copies, finalized_segments
 from tests.support.real.journal_rig import Rig, play, write
 
 

@@ -10,9 +10,9 @@ import google_crc32c
 import pytest
 
 from hdfsd.datanode.namenodes.messages import extended_block_message
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import Op, Status, operation
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.wire.messages import data_transfer, hdfs
+from hdfsd.protocol.wire.packets import Op, Status, operation
 from tests.support.fakes.stored_group import Store, StoredGroup, store
 from tests.support.fakes.token_cluster import POOL
 from tests.support.real.units import encode

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from hdfsd.config.replicas.data_port import LimitSettings
+from hdfsd.base.config.replicas.data_port import LimitSettings
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.transfer import limits
-from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import Op, Status, operation
+from hdfsd.protocol.wire.messages import data_transfer, hdfs
+from hdfsd.protocol.wire.packets import Op, Status, operation
 from tests.support.waiting import wait_for
 
 DATA = random.Random(1).randbytes(300_000)

@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from hdfsd.config.protection.security import Protection
-from hdfsd.config.replicas.data_port import DataPortSecurity, LimitSettings
+from hdfsd.base.config.protection.security import Protection
+from hdfsd.base.config.replicas.data_port import DataPortSecurity, LimitSettings
 from hdfsd.datanode.replicas.block_change import BlockStatus
-from hdfsd.erasure import coder
-from hdfsd.erasure.layout import Layout
-from hdfsd.transfer.threads import repeating_failed_starts
+from hdfsd.protocol.erasure import coder
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.transfer.threads import repeating_failed_starts
 from tests.support.fakes.stored_group import GROUP_ID, RS_3_2, Store, store
 from tests.support.thread_limit import at_the_limit
 from tests.support.waiting import PATIENCE_S, wait_for

@@ -12,21 +12,21 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.protection.security import Protection
+from hdfsd.base.config.replicas.data_port import DataPortSecurity
 from hdfsd.base.errors import IOFault, LinkError
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_checksum import file_checksum
 from hdfsd.client.file_writer import FileWriter
-from hdfsd.config.protection.security import Protection
-from hdfsd.config.replicas.data_port import DataPortSecurity
 from hdfsd.datanode.data_port.admission import UNPROVEN_MIN
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.transfer.stream import ReplicaStream
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.transfer.channels import UNPROVEN_BYTES_MAX
-from hdfsd.transfer.handshake import MAGIC, SaslMessage
-from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import Op, Status, delimited, operation
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.transfer.channels import UNPROVEN_BYTES_MAX
+from hdfsd.protocol.transfer.handshake import MAGIC, SaslMessage
+from hdfsd.protocol.wire.messages import data_transfer, hdfs
+from hdfsd.protocol.wire.packets import Op, Status, delimited, operation
 from tests.support.fakes.token_cluster import BLOCK_ID, FILE, TokenCluster, new_keys
 
 AUTH, INTEGRITY, PRIVACY = Protection

@@ -22,10 +22,10 @@ from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.io.files.disk import RealDisk
-from hdfsd.rpc.connection_budget import CONNECTIONS
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.wire.messages import data_transfer as pb
-from hdfsd.wire.packets import Op, Status, delimited, message_bounds, operation, parse
+from hdfsd.protocol.rpc.connection_budget import CONNECTIONS
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.wire.messages import data_transfer as pb
+from hdfsd.protocol.wire.packets import Op, Status, delimited, message_bounds, operation, parse
 from tests.support.fakes.domain_cluster import DATA, DomainCluster, domain_cluster
 from tests.support.waiting import wait_for
 from tests.unit.datanode.short_circuit.test_domain_server import CHANGES, VALID, Client

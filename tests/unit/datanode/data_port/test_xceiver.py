@@ -18,10 +18,10 @@ from hdfsd.base.errors import LinkError
 from hdfsd.base.ids import GenStamp
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.volumes.open_replicas import Writer
-from hdfsd.wire.checksum import ChecksumType, ChunkChecksum, block_md5
-from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import Op, Stage, Status, operation, packet_header
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.checksum import ChecksumType, ChunkChecksum, block_md5
+from hdfsd.protocol.wire.messages import data_transfer, hdfs
+from hdfsd.protocol.wire.packets import Op, Stage, Status, operation, packet_header
+from hdfsd.protocol.wire.replica_state import ReplicaState
 from tests.support.waiting import wait_for
 
 CRC = ChunkChecksum()

@@ -10,14 +10,14 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.base.errors import IOFault
 from hdfsd.client.datanodes import DataNodes
 from hdfsd.client.file_checksum import file_checksum
 from hdfsd.client.file_reader import Span, read_file
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.client import ClientSettings
-from hdfsd.wire.checksum import ChunkChecksum, block_md5
-from hdfsd.wire.messages import hdfs, security
+from hdfsd.protocol.wire.checksum import ChunkChecksum, block_md5
+from hdfsd.protocol.wire.messages import hdfs, security
 
 BLOCK_BYTES = 5000
 DATA = random.Random(2).randbytes(12_345)

@@ -17,8 +17,8 @@ from hdfsd.datanode.disk.replica_loader import load_finalized, ordinary_replicas
 from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.reconcile import ReconcileAction
 from hdfsd.datanode.upkeep.directory_scanner import DirectoryScanner
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 CRC = ChunkChecksum()
 

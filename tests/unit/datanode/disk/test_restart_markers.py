@@ -13,9 +13,9 @@ import pytest
 from hdfsd.base.errors import IOFault
 from hdfsd.base.ids import BlockId
 from hdfsd.datanode.volumes.open_replicas import Writer
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.packets import Stage, Status
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.packets import Stage, Status
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 ID = BlockId(1073741825)
 DATA = os.urandom(1500)

@@ -17,8 +17,8 @@ from hdfsd.base import native
 from hdfsd.datanode.disk import shared_syncs
 from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.block_change import BlockStatus
-from hdfsd.wire.packets import Stage, Status
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.packets import Stage, Status
+from hdfsd.protocol.wire.replica_state import ReplicaState
 from tests.support.held_calls import PATIENCE_S, HeldCalls
 
 DATA = bytes(range(250)) * 20

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.wire.packets import Stage, Status
+from hdfsd.protocol.wire.packets import Stage, Status
 
 DATA = bytes(range(250)) * 20
 

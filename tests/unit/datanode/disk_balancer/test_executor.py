@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.config.replicas.volumes import DiskBalancerSettings
+from hdfsd.base.config.replicas.volumes import DiskBalancerSettings
 from hdfsd.datanode.disk_balancer import executor
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer
 from hdfsd.datanode.disk_balancer.plan_files import (
@@ -20,7 +20,7 @@ from hdfsd.datanode.disk_balancer.planner import Disk, Move, Node
 from hdfsd.datanode.disk_balancer.progress import Result
 from hdfsd.datanode.transfer.limits import Throttle
 from hdfsd.datanode.transfer.peers import wall_ms
-from hdfsd.wire.messages import client_datanode
+from hdfsd.protocol.wire.messages import client_datanode
 from tests.support.waiting import wait_for
 
 ID = 1073741825

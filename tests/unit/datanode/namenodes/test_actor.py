@@ -10,6 +10,8 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.protection.block_tokens import BlockTokenSettings
+from hdfsd.base.config.settings.datanode import ActorSettings
 from hdfsd.base.errors import (
     ConnectFailed,
     DisallowedDatanode,
@@ -19,9 +21,6 @@ from hdfsd.base.errors import (
     UnregisteredNode,
 )
 from hdfsd.base.ids import Address, Block, BlockId, GenStamp, NamespaceInfo, NodeId
-from hdfsd.blocks.reports import replicas_of
-from hdfsd.config.protection.block_tokens import BlockTokenSettings
-from hdfsd.config.settings.datanode import ActorSettings
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.namenodes.actor import Actor
 from hdfsd.datanode.namenodes.nameservice import Nameservice
@@ -33,13 +32,14 @@ from hdfsd.datanode.replicas.volume_health import VolumeFailure
 from hdfsd.io.clock import RealClock
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.randomness import RealDice
-from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.server import RpcServer
-from hdfsd.security.tokens.block_keys import NameNodeKeys, key_ids, no_keys
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.wire.messages import datanode, hdfs, hdfs_server
-from hdfsd.wire.replica_state import ReplicaState
-from hdfsd.wire.services import DATANODE_PROTOCOL
+from hdfsd.namenode.blocks.reports import replicas_of
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.rpc.server import RpcServer
+from hdfsd.protocol.security.tokens.block_keys import NameNodeKeys, key_ids, no_keys
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.wire.messages import datanode, hdfs, hdfs_server
+from hdfsd.protocol.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.services import DATANODE_PROTOCOL
 from tests.support.sizes import SetSizes
 
 Command = datanode.DatanodeCommandProto

@@ -4,15 +4,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from hdfsd.base.config.web_addresses import TlsAddress
 from hdfsd.base.errors import StorageError
 from hdfsd.base.ids import Address, Block, BlockId, GenStamp, NamespaceInfo, StorageInfo
-from hdfsd.config.web_addresses import TlsAddress
 from hdfsd.datanode.namenodes import messages
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.dataset import StorageUsage
 from hdfsd.datanode.replicas.replica import Replica
-from hdfsd.wire.messages import datanode, hdfs_server
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.messages import datanode, hdfs_server
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 NAMESPACE = NamespaceInfo(StorageInfo(-67, 42, 1_700_000_000_000, "CID-1"), "BP-1-127.0.0.1-1")
 PORTS = messages.DataNodeAddresses("127.0.0.1", "host", 9866, 9864, 9867)

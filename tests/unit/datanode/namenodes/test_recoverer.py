@@ -11,8 +11,8 @@ from hdfsd.base.errors import ConnectFailed
 from hdfsd.base.ids import GenStamp
 from hdfsd.datanode.namenodes import recoverer
 from hdfsd.datanode.namenodes.messages import extended_block_message
-from hdfsd.wire.messages import hdfs_server, inter_datanode
-from hdfsd.wire.own_fields import numbers_of
+from hdfsd.protocol.wire.messages import hdfs_server, inter_datanode
+from hdfsd.protocol.wire.own_fields import numbers_of
 from tests.support.fakes.stored_group import Store, StoredGroup, store
 from tests.support.fakes.token_cluster import POOL
 

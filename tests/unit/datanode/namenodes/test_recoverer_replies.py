@@ -11,9 +11,9 @@ import pytest
 from hdfsd.base.errors import ConnectFailed, IOFault, RecoveryInProgress
 from hdfsd.datanode.namenodes import recoverer
 from hdfsd.datanode.replicas.replica import IS_CORRUPT, NOT_LOADED
-from hdfsd.wire.messages import hdfs_server, inter_datanode
-from hdfsd.wire.own_fields import add_numbers
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.messages import hdfs_server, inter_datanode
+from hdfsd.protocol.wire.own_fields import add_numbers
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 Reply = inter_datanode.InitReplicaRecoveryResponseProto
 NONE, DOWN, DAMAGED = Reply(replicaFound=False), ConnectFailed("refused"), IOFault(IS_CORRUPT)

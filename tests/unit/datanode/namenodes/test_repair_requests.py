@@ -6,9 +6,9 @@ import asyncio
 
 from hdfsd.datanode.namenodes.repair_requests import RepairRequests
 from hdfsd.datanode.transfer.limits import Limits
-from hdfsd.sim.ports.world import SimWorld
-from hdfsd.wire.messages import datanode
-from hdfsd.wire.repair_room import invite, offered_room
+from hdfsd.protocol.wire.messages import datanode
+from hdfsd.protocol.wire.repair_room import invite, offered_room
+from simulator.ports.world import SimWorld
 
 
 def test_it_asks_once_for_each_invitation_when_a_repair_has_ended() -> None:

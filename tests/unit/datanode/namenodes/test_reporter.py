@@ -15,7 +15,7 @@ from hdfsd.datanode.namenodes.reporter import (
 )
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.replica import Replica
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 
 def change(block_id: int, status: BlockStatus, storage: str = "DS-1") -> BlockChange:

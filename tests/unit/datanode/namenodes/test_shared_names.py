@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.nameservices import NameNodeAddresses
-from hdfsd.config.settings.datanode import DataNodeSettings
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.nameservices import NameNodeAddresses
+from hdfsd.base.config.settings.datanode import DataNodeSettings
 from hdfsd.datanode.namenodes.shared_names import present_namenodes
 from hdfsd.io.network import TcpNetwork
 

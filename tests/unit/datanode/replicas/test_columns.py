@@ -10,7 +10,7 @@ import pytest
 from hdfsd.base.ids import BlockId, GenStamp
 from hdfsd.datanode.replicas.columns import ReplicaColumns, ReplicaListing, fits_columns
 from hdfsd.datanode.replicas.replica import Replica
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 GOOD = Replica(BlockId(-(1 << 63)), GenStamp(7), ReplicaState.FINALIZED, 1 << 40, 1 << 40, "a")
 

@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.replicas.outliers import OutlierSettings
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.replicas.outliers import OutlierSettings
 from hdfsd.datanode.disk.replica_files import ReplicaFiles
 from hdfsd.datanode.replicas import latency_watch
 from hdfsd.datanode.replicas.latency_watch import LatencyWatch, OutlierReports
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.messages import datanode, hdfs
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.messages import datanode, hdfs
 
 INTERVAL_MS = 1_800_000
 

@@ -9,7 +9,7 @@ import pytest
 from hdfsd.base.ids import BlockId, GenStamp
 from hdfsd.datanode.replicas.reconcile import BlockFiles, ReconcileAction, compare
 from hdfsd.datanode.replicas.replica import Replica
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 KNOWN = Replica(BlockId(7), GenStamp(1001), ReplicaState.FINALIZED, 5, 5, "DS-1")
 WHOLE = BlockFiles(5, GenStamp(1001), 11)

@@ -15,8 +15,8 @@ from hdfsd.datanode.replicas.recovery import (
     decide_striped,
     update_rounds,
 )
-from hdfsd.erasure.layout import Layout
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 S = ReplicaState
 GS = GenStamp(1001)

@@ -11,7 +11,7 @@ from hdfsd.datanode.replicas.repair_pace import (
     is_worth_asking,
     repair_room,
 )
-from hdfsd.wire.repair_room import RepairRoom
+from hdfsd.protocol.wire.repair_room import RepairRoom
 
 MIB = 1 << 20
 DISK_RATE = 500 * MIB

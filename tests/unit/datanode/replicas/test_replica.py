@@ -26,7 +26,7 @@ from hdfsd.datanode.replicas.replica import (
     refuse_temporary,
     visible_length,
 )
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 S = ReplicaState
 BLOCK = Block(BlockId(7), 1000, GenStamp(1001))

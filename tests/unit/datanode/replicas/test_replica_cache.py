@@ -15,8 +15,8 @@ from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.replica_cache import CacheUsage, NoCache, ReplicaCache
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
 from hdfsd.datanode.upkeep.locked_replicas import LockedReplicas
-from hdfsd.sim.ports.world import SimWorld
-from hdfsd.wire.messages import datanode
+from hdfsd.protocol.wire.messages import datanode
+from simulator.ports.world import SimWorld
 from tests.support.datanodes import registration
 from tests.unit.datanode.replicas.test_dataset import names
 

@@ -12,7 +12,7 @@ from hdfsd.base.ids import BlockId, GenStamp
 from hdfsd.datanode.replicas.columns import ReplicaColumns
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.replica_table import ReplicaTable
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.replica_state import ReplicaState
 from tests.support.sizes import SetSizes
 
 IDS = [BlockId(first + n) for first in (-(1 << 63), 0, 256, 1 << 30, 1 << 63) for n in range(4)]

@@ -16,7 +16,7 @@ from hdfsd.datanode.upkeep import block_scanner
 from hdfsd.datanode.upkeep.block_scanner import BlockScanner, ScanSettings
 from hdfsd.datanode.upkeep.volume_checker import VolumeChecker
 from hdfsd.datanode.volumes.replica_map import ReplicaMap
-from hdfsd.wire.packets import Status
+from hdfsd.protocol.wire.packets import Status
 
 DATA = random.Random(7).randbytes(5000)
 HOUR_MS = 3_600_000

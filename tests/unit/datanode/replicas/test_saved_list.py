@@ -8,7 +8,7 @@ from hdfsd.base.ids import BlockId, GenStamp
 from hdfsd.datanode.replicas.columns import ReplicaColumns, ReplicaListing
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.saved_list import SavedList
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 
 def replica(number: int, corrupt: str = "") -> Replica:

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.replicas.space import Reserve, SpacePreference
 from hdfsd.base.errors import DiskOutOfSpace
 from hdfsd.base.ids import BlockId
-from hdfsd.config.replicas.space import Reserve, SpacePreference
 from hdfsd.datanode.replicas.space import (
     DiskSpace,
     Reservation,
@@ -19,7 +19,7 @@ from hdfsd.datanode.replicas.space import (
     preferred_volumes,
     volume_space,
 )
-from hdfsd.wire.packets import Stage, Status
+from hdfsd.protocol.wire.packets import Stage, Status
 
 DISK = DiskSpace(total=1000, free=600, available=550)
 """50 of the free bytes are reserved for root."""

@@ -9,8 +9,8 @@ import pytest
 from hdfsd.base.ids import BlockId, GenStamp
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.torn_writes import VerifiedPrefix, damage_of, is_unwritten, judge_chunk
-from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.checksum import ChecksumType, ChunkChecksum
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 CRC = ChunkChecksum()
 CHUNK = bytes(byte | 3 for byte in random.Random(1).randbytes(512))

@@ -13,9 +13,9 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.replicas.data_port import DomainSocketSettings
 from hdfsd.base.ids import Block, GenStamp
 from hdfsd.base.tokens import Token
-from hdfsd.config.replicas.data_port import DomainSocketSettings
 from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.namenodes.messages import extended_block_of
 from hdfsd.datanode.short_circuit import segments
@@ -24,13 +24,13 @@ from hdfsd.datanode.short_circuit.operations import DomainStream
 from hdfsd.datanode.volumes.open_replicas import Writer
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.io.files.disk import RealDisk
-from hdfsd.rpc.connection_budget import ConnectionBudget
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.security.tokens.encoding import to_proto
-from hdfsd.transfer.short_circuit import ShortCircuit
-from hdfsd.wire.messages import data_transfer as pb
-from hdfsd.wire.messages import hdfs
-from hdfsd.wire.packets import Op, Status, operation
+from hdfsd.protocol.rpc.connection_budget import ConnectionBudget
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.security.tokens.encoding import to_proto
+from hdfsd.protocol.transfer.short_circuit import ShortCircuit
+from hdfsd.protocol.wire.messages import data_transfer as pb
+from hdfsd.protocol.wire.messages import hdfs
+from hdfsd.protocol.wire.packets import Op, Status, operation
 from tests.support.fakes.domain_cluster import DATA, DomainCluster, domain_cluster
 from tests.support.real.socket_directory import socket_directory
 from tests.support.waiting import wait_for

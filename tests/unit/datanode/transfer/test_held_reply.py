@@ -6,7 +6,7 @@ import pytest
 
 from hdfsd.datanode.transfer.held_reply import HeldReply
 from hdfsd.datanode.transfer.peers import op_reply
-from hdfsd.wire.packets import Status, message_bounds
+from hdfsd.protocol.wire.packets import Status, message_bounds
 
 
 @pytest.mark.parametrize("pieces", [0, 1, 5_000])

@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.replicas.data_port import DataPortSecurity
 from hdfsd.base.errors import InvalidToken
-from hdfsd.config.replicas.data_port import DataPortSecurity
 from hdfsd.datanode.data_port.local_blocks import LocalBlocks
 from hdfsd.datanode.transfer.op_rights import RIGHTS, base_header
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.wire.messages import data_transfer, hdfs, security
-from hdfsd.wire.packets import Op, Stage, Status, operation
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.wire.messages import data_transfer, hdfs, security
+from hdfsd.protocol.wire.packets import Op, Stage, Status, operation
 from tests.support.fakes.token_cluster import TokenCluster
 
 NEEDED = {

@@ -8,14 +8,14 @@ from typing import Any
 import pytest
 
 from hdfsd.base import native
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.datanode import DataNodeSettings
 from hdfsd.base.errors import LinkError
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.datanode.data_port.xceiver import LARGE_BUFFERS_MAX
 from hdfsd.datanode.disk import replica_files
-from hdfsd.transfer.stream import BUFFER_BYTES, SMALL_BUFFER_BYTES
-from hdfsd.wire.messages import data_transfer
-from hdfsd.wire.packets import PACKET_BYTES_MAX
+from hdfsd.protocol.transfer.stream import BUFFER_BYTES, SMALL_BUFFER_BYTES
+from hdfsd.protocol.wire.messages import data_transfer
+from hdfsd.protocol.wire.packets import PACKET_BYTES_MAX
 
 
 def settings(keys: dict[str, str]) -> dict[str, Any]:

@@ -11,14 +11,14 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.settings.datanode import DataNodeSettings
 from hdfsd.base.errors import LinkError
 from hdfsd.base.ids import GenStamp
-from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.volumes.open_replicas import Writer
-from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import OP_PREFIX_BYTES, Status, delimited
+from hdfsd.protocol.wire.messages import data_transfer, hdfs
+from hdfsd.protocol.wire.packets import OP_PREFIX_BYTES, Status, delimited
 from tests.support.ha_settings import parse
 
 DATA = b"x" * 1000

@@ -9,17 +9,17 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.replicas.volumes import DiskBalancerSettings
+from hdfsd.base.config.settings.datanode import DataDirectory
 from hdfsd.base.errors import StorageError
 from hdfsd.base.ids import NamespaceInfo
-from hdfsd.config.replicas.volumes import DiskBalancerSettings
-from hdfsd.config.settings.datanode import DataDirectory
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer
 from hdfsd.datanode.transfer.port_pools import PortPool
 from hdfsd.datanode.upkeep.locked_memory import whole_pages
 from hdfsd.datanode.upkeep.locked_replicas import CacheTotals, LockedReplicas
 from hdfsd.datanode.upkeep.volume_changes import VolumeChanges
 from hdfsd.io.files.disk import RealDisk
-from hdfsd.wire.packets import Status
+from hdfsd.protocol.wire.packets import Status
 from tests.support.waiting import wait_for
 from tests.unit.datanode import conftest
 from tests.unit.datanode.conftest import NAMESPACE, Node, RecordingListener, block, read, write

@@ -12,8 +12,8 @@ import pytest
 from hdfsd.base import native
 from hdfsd.datanode.transfer.limits import Throttle
 from hdfsd.datanode.transfer.stream import ReplicaStream
-from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
-from hdfsd.wire.packets import Packet, scan_packet
+from hdfsd.protocol.wire.checksum import ChecksumType, ChunkChecksum
+from hdfsd.protocol.wire.packets import Packet, scan_packet
 
 MIB = 1 << 20
 DATA = random.Random(1).randbytes(3 * MIB + 77)

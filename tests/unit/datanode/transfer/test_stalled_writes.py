@@ -14,12 +14,12 @@ from typing import Any
 import pytest
 
 from hdfsd.base import native
+from hdfsd.base.config.client_timeouts import RECOMMENDED
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.replicas.data_port import PER_NODE_MS
+from hdfsd.base.config.settings.client import DataTransferSettings
+from hdfsd.base.config.settings.datanode import DataNodeSettings
 from hdfsd.base.errors import LinkError
-from hdfsd.config.client_timeouts import RECOMMENDED
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.replicas.data_port import PER_NODE_MS
-from hdfsd.config.settings.client import DataTransferSettings
-from hdfsd.config.settings.datanode import DataNodeSettings
 from hdfsd.datanode.disk.disk_calls import CHECK_GAP_S, DiskHangs
 from hdfsd.datanode.disk.replica_files import ReplicaFiles
 from hdfsd.datanode.replicas.block_change import BlockStatus
@@ -27,8 +27,8 @@ from hdfsd.datanode.replicas.hang_rules import LATE_S, LONG_HANG_FACTOR
 from hdfsd.datanode.transfer import waiting_writers
 from hdfsd.datanode.transfer.stalled_writes import REVIEW_S
 from hdfsd.datanode.upkeep.volume_checker import VolumeChecker
-from hdfsd.wire.messages import data_transfer
-from hdfsd.wire.packets import Op, Stage, Status, operation
+from hdfsd.protocol.wire.messages import data_transfer
+from hdfsd.protocol.wire.packets import Op, Stage, Status, operation
 from tests.support.held_calls import PATIENCE_S, HeldCalls
 
 DATA = bytes(range(250)) * 20

@@ -15,9 +15,9 @@ import pytest
 from hdfsd.datanode.transfer import successors
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas
 from hdfsd.io.network import TcpNetwork
-from hdfsd.transfer import probes
-from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import Status, ack_message, delimited
+from hdfsd.protocol.transfer import probes
+from hdfsd.protocol.wire.messages import data_transfer, hdfs
+from hdfsd.protocol.wire.packets import Status, ack_message, delimited
 from tests.support.waiting import wait_for
 
 PATIENT_MS = 120_000

@@ -14,8 +14,8 @@ import pytest
 from hdfsd.datanode.transfer import waiting_writers
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas
 from hdfsd.datanode.writes import native_relay
-from hdfsd.wire.messages import data_transfer, hdfs
-from hdfsd.wire.packets import HEARTBEAT_SEQNO, Status
+from hdfsd.protocol.wire.messages import data_transfer, hdfs
+from hdfsd.protocol.wire.packets import HEARTBEAT_SEQNO, Status
 from tests.support.waiting import wait_for
 
 PATIENT_MS = 120_000

@@ -9,7 +9,7 @@ from typing import Any
 from hdfsd.base.errors import ConnectFailed
 from hdfsd.base.ids import Address
 from hdfsd.datanode.transfer.witnesses import PAUSE_S, Witnesses
-from hdfsd.sim.ports.world import SimWorld
+from simulator.ports.world import SimWorld
 
 SERVER, SILENT = Address("jn3", 8485), Address("10.0.0.2", 9866)
 

@@ -20,7 +20,7 @@ from hdfsd.datanode.replicas.dataset import ScanCounts
 from hdfsd.datanode.replicas.scan_cursor import CURSOR, ScanCursor
 from hdfsd.datanode.upkeep import block_scanner
 from hdfsd.datanode.upkeep.block_scanner import BlockScanner, ScanSettings
-from hdfsd.wire.packets import Status
+from hdfsd.protocol.wire.packets import Status
 
 DATA = random.Random(5).randbytes(3000)
 IDS = (-9223372036854775791, 1073741826, 1073741827)

@@ -14,7 +14,7 @@ import pytest
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.replicas.reconcile import ReconcileAction
 from hdfsd.datanode.upkeep.directory_scanner import DirectoryScanner
-from hdfsd.wire.packets import Status
+from hdfsd.protocol.wire.packets import Status
 
 DATA = random.Random(4).randbytes(3000)
 FIRST, SECOND = -9223372036854775791, 1073741826

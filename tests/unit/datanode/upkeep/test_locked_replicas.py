@@ -11,9 +11,9 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.replicas.caching import BlockCacheSettings
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import BlockId
-from hdfsd.config.replicas.caching import BlockCacheSettings
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.replica_cache import NoCache
 from hdfsd.datanode.short_circuit.slots import SEGMENT_BYTES, SegmentId, SlotId, Slots

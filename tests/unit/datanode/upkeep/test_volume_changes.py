@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.settings.datanode import DataDirectory
 from hdfsd.base.errors import StorageError
-from hdfsd.config.settings.datanode import DataDirectory
 from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.upkeep.volume_changes import VolumeChanges
 from hdfsd.io.files.disk import RealDisk

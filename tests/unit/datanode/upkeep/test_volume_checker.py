@@ -19,8 +19,8 @@ from hdfsd.datanode.disk import disk_hang
 from hdfsd.datanode.disk.replica_files import ReplicaFiles
 from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.upkeep.volume_checker import VolumeChecker
-from hdfsd.transfer.threads import repeating_failed_starts
-from hdfsd.wire.packets import Status
+from hdfsd.protocol.transfer.threads import repeating_failed_starts
+from hdfsd.protocol.wire.packets import Status
 from tests.support.thread_limit import at_the_limit
 from tests.support.waiting import wait_for
 

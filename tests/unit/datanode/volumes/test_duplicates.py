@@ -13,7 +13,7 @@ from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.volumes.duplicates import DuplicateCleaner
 from hdfsd.io.files.disk import RealDisk
-from hdfsd.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.checksum import ChunkChecksum
 
 ID, DATA, CRC = BlockId(5), bytes(600), ChunkChecksum()
 FINALIZED = "finalized/subdir0/subdir0"

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from hdfsd.config.replicas.volumes import MemorySettings
+from hdfsd.base.config.replicas.volumes import MemorySettings
+from hdfsd.daemons.web.daemons.datanode_activity import COUNTED, TIMED
 from hdfsd.datanode.replicas.block_change import BlockStatus
-from hdfsd.web.daemons.datanode_activity import COUNTED, TIMED
 from tests.support.waiting import wait_for
 
 DATA = random.Random(3).randbytes(4096)

@@ -11,10 +11,10 @@ import pytest
 
 from hdfsd.base.errors import IOFault
 from hdfsd.datanode.disk.replica_files import examine
-from hdfsd.sim.ports.file_pages import File, write_into
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.replica_state import ReplicaState
+from simulator.ports.file_pages import File, write_into
+from simulator.ports.randomness import SimDice
 from tests.unit.datanode.volumes.test_store import ID, broken_off, recover, update
 
 CRC = ChunkChecksum()

@@ -9,7 +9,7 @@ import pytest
 
 from hdfsd.base.errors import IOFault, RecoveryInProgress, ReplicaNotFound
 from hdfsd.datanode.replicas.block_change import BlockStatus
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.replica_state import ReplicaState
 from tests.unit.datanode.volumes.test_store import DATA, ID, S, broken_off, recover, update
 
 

@@ -15,7 +15,7 @@ import pytest
 
 from hdfsd.base.errors import IOFault, RemoteFault
 from hdfsd.datanode.upkeep.directory_scanner import DirectoryScanner
-from hdfsd.wire.packets import Stage
+from hdfsd.protocol.wire.packets import Stage
 
 DATA = random.Random(2).randbytes(5120)
 ID = 1073741825

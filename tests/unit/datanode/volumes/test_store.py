@@ -16,9 +16,9 @@ from typing import Any
 import pytest
 
 from hdfsd.base import native
+from hdfsd.base.config.settings.datanode import DataDirectory
 from hdfsd.base.errors import IOFault, StorageError
 from hdfsd.base.ids import Block, BlockId, GenStamp, NamespaceInfo, StorageInfo
-from hdfsd.config.settings.datanode import DataDirectory
 from hdfsd.datanode.disk.replica_files import ReplicaFiles
 from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.block_change import BlockStatus
@@ -29,9 +29,9 @@ from hdfsd.datanode.volumes.replica_map import ReplicaMap
 from hdfsd.datanode.volumes.store import Store
 from hdfsd.datanode.volumes.volume_list import open_volumes
 from hdfsd.io.files.disk import RealDisk
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.packets import Status
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.packets import Status
+from hdfsd.protocol.wire.replica_state import ReplicaState
 
 CRC = ChunkChecksum()
 DATA = random.Random(2).randbytes(5000)

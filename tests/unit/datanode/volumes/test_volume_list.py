@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.replicas.space import PlacementSettings, Reserve
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.replicas.space import PlacementSettings, Reserve
 from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.space import Reservation
 from hdfsd.datanode.volumes.volume_list import VolumeList

@@ -7,16 +7,16 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.datanode import DataDirectory
 from hdfsd.base.errors import StorageError
-from hdfsd.cli.inspect.doctor_machine import this_machine
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.datanode import DataDirectory
+from hdfsd.base.storage import expected_mounts
+from hdfsd.base.storage.mount_points import NO_MOUNT
 from hdfsd.datanode.disk.volume_identity import Identity
 from hdfsd.datanode.upkeep.volume_changes import VolumeChanges
 from hdfsd.datanode.volumes.volume_list import open_volumes
 from hdfsd.io.files.disk import RealDisk
-from hdfsd.storage import expected_mounts
-from hdfsd.storage.mount_points import NO_MOUNT
+from hdfsd.tools.doctor.commands.doctor_machine import this_machine
 from tests.unit.datanode.conftest import Node
 
 NOT_MOUNTED = "its disk is not mounted"

@@ -12,9 +12,9 @@ import pytest
 
 from hdfsd.base.ids import Block
 from hdfsd.datanode.disk.replica_loader import replicas_in
-from hdfsd.wire.messages import data_transfer
-from hdfsd.wire.packets import Stage, Status
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.messages import data_transfer
+from hdfsd.protocol.wire.packets import Stage, Status
+from hdfsd.protocol.wire.replica_state import ReplicaState
 from tests.support.waiting import wait_for
 
 DATA = bytes(range(250)) * 4

@@ -22,9 +22,9 @@ from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.transfer import sender
 from hdfsd.datanode.writes import native_relay
 from hdfsd.datanode.writes.packet_writer import PacketWriter
-from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
-from hdfsd.wire.messages import data_transfer
-from hdfsd.wire.packets import Status, packet_header
+from hdfsd.protocol.wire.checksum import ChecksumType, ChunkChecksum
+from hdfsd.protocol.wire.messages import data_transfer
+from hdfsd.protocol.wire.packets import Status, packet_header
 from tests.support.waiting import wait_for
 
 pytestmark = pytest.mark.usefixtures("extension")

@@ -18,8 +18,8 @@ from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.transfer import waiting_writers
 from hdfsd.datanode.writes import native_relay
 from hdfsd.datanode.writes.packet_writer import PacketWriter
-from hdfsd.wire.packets import HEARTBEAT_SEQNO, Status
-from hdfsd.wire.replica_state import ReplicaState
+from hdfsd.protocol.wire.packets import HEARTBEAT_SEQNO, Status
+from hdfsd.protocol.wire.replica_state import ReplicaState
 from tests.support.real.c_libraries import compiled
 from tests.support.waiting import wait_for
 from tests.unit.datanode.transfer.test_stalled_writes import HOUR_MS, patient_nodes, watching

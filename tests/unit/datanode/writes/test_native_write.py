@@ -14,9 +14,9 @@ from typing import Any
 import pytest
 
 from hdfsd.base import native
+from hdfsd.base.config.protection.block_tokens import BlockTokenSettings
 from hdfsd.base.errors import DeadlineExceeded, InvalidToken, LinkError
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.config.protection.block_tokens import BlockTokenSettings
 from hdfsd.datanode.disk.replica_files import ReplicaFiles
 from hdfsd.datanode.namenodes.messages import extended_block_message
 from hdfsd.datanode.transfer.op_rights import check_request
@@ -25,13 +25,13 @@ from hdfsd.datanode.transfer.stream import ReplicaStream
 from hdfsd.datanode.writes import native_relay, native_write
 from hdfsd.datanode.writes.block_write import BlockWrite
 from hdfsd.datanode.writes.receiver import BlockReceiver
-from hdfsd.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids
-from hdfsd.security.tokens.block_tokens import AccessMode
-from hdfsd.security.tokens.encoding import to_proto
-from hdfsd.wire import framing
-from hdfsd.wire.checksum import ChunkChecksum
-from hdfsd.wire.messages import data_transfer
-from hdfsd.wire.packets import (
+from hdfsd.protocol.security.tokens.block_keys import DataNodeKeys, NameNodeKeys, key_ids
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode
+from hdfsd.protocol.security.tokens.encoding import to_proto
+from hdfsd.protocol.wire import framing
+from hdfsd.protocol.wire.checksum import ChunkChecksum
+from hdfsd.protocol.wire.messages import data_transfer
+from hdfsd.protocol.wire.packets import (
     NOTICE_SEQNO,
     OP_PREFIX_BYTES,
     Op,

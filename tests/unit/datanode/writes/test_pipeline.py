@@ -12,8 +12,8 @@ from hdfsd.datanode.writes.pipeline import (
     WrittenPacket,
     plan_write,
 )
-from hdfsd.wire.checksum import ChecksumType, ChunkChecksum
-from hdfsd.wire.packets import Ack, Packet, Status
+from hdfsd.protocol.wire.checksum import ChecksumType, ChunkChecksum
+from hdfsd.protocol.wire.packets import Ack, Packet, Status
 
 OK, BAD = Status.SUCCESS, Status.ERROR
 CRC = ChunkChecksum()

@@ -6,8 +6,8 @@ from itertools import product
 import pytest
 
 from hdfsd.base.errors import OutcomeUnknown
+from hdfsd.base.ports.lease_store import Holder, Record, Stored
 from hdfsd.failover.leases.observer import LeaseObserver
-from hdfsd.ports.lease_store import Holder, Record, Stored
 
 A, B = Holder("a", b"A", 8000), Holder("b", b"B", 8000)
 OF_A, OF_B = Stored(Record("1", A, b"A", 1), ("1",)), Stored(Record("2", B, b"B", 2), ("2",))

@@ -10,9 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.io.files.shared_files import RealSharedFiles
-from hdfsd.io.files.shared_steps import StepRunner
-from hdfsd.ports.shared_files import (
+from hdfsd.base.ports.shared_files import (
     Create,
     Cut,
     Expect,
@@ -27,6 +25,8 @@ from hdfsd.ports.shared_files import (
     Step,
     Write,
 )
+from hdfsd.io.files.shared_files import RealSharedFiles
+from hdfsd.io.files.shared_steps import StepRunner
 
 
 def test_every_step(tmp_path: Path) -> None:

@@ -9,8 +9,8 @@ from contextlib import closing
 import pytest
 
 from hdfsd.base.ids import Address
+from hdfsd.base.ports.http import Handler, HttpRequest, HttpResponse, StreamBody
 from hdfsd.io.http.server_and_client import RealHttpServer
-from hdfsd.ports.http import Handler, HttpRequest, HttpResponse, StreamBody
 
 TURNS_TO_READ = 8
 """Turns of the event loop in which the server accepts a connection and reads from it."""

@@ -6,9 +6,9 @@ import asyncio
 from collections.abc import Awaitable, Callable
 
 from hdfsd.base.ids import Address
+from hdfsd.base.ports.http import DirectBody, HttpRequest, HttpResponse
 from hdfsd.io.http.direct_body import DIRECT_BYTES_MIN
 from hdfsd.io.http.server_and_client import RealHttpServer
-from hdfsd.ports.http import DirectBody, HttpRequest, HttpResponse
 
 HEAD = b"PUT /x HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n"
 HIDDEN = b"GET /hidden HTTP/1.1\r\nHost: x\r\n\r\n"

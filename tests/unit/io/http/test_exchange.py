@@ -10,11 +10,11 @@ from dataclasses import replace
 
 import pytest
 
+from hdfsd.base.config.http.http_limits import DEFAULT_LIMITS
 from hdfsd.base.errors import DeadlineExceeded
 from hdfsd.base.ids import Address
-from hdfsd.config.http.http_limits import DEFAULT_LIMITS
+from hdfsd.base.ports.http import HttpRequest, HttpResponse, StreamBody
 from hdfsd.io.http.server_and_client import RealHttpServer
-from hdfsd.ports.http import HttpRequest, HttpResponse, StreamBody
 
 IDLE_MS = 300
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]

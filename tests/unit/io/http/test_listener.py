@@ -8,8 +8,8 @@ import pytest
 
 from hdfsd.base.errors import OutcomeUnknown
 from hdfsd.base.ids import Address
+from hdfsd.base.ports.http import HttpRequest, HttpResponse
 from hdfsd.io.http.server_and_client import RealHttpClient, RealHttpServer
-from hdfsd.ports.http import HttpRequest, HttpResponse
 
 LOOPBACK = Address("127.0.0.1", 0)
 

@@ -16,15 +16,15 @@ import pytest
 from aiohttp import ClientSession, web
 from aiohttp.test_utils import RawTestServer
 
+from hdfsd.base.config.http.http_limits import DEFAULT_LIMITS
+from hdfsd.base.config.web_addresses import TlsAddress
 from hdfsd.base.errors import ConfigError, ConnectFailed, DeadlineExceeded, OutcomeUnknown
 from hdfsd.base.ids import Address
-from hdfsd.config.http.http_limits import DEFAULT_LIMITS
-from hdfsd.config.web_addresses import TlsAddress
+from hdfsd.base.ports.http import FileBody, HttpRequest, HttpResponse, StreamBody
 from hdfsd.io.files.disk import RealReadFile
 from hdfsd.io.http.server_and_client import RealHttpClient, RealHttpServer
 from hdfsd.io.security.web_tls import server_tls
 from hdfsd.io.site import read_configuration
-from hdfsd.ports.http import FileBody, HttpRequest, HttpResponse, StreamBody
 from tests.support.certificates import authority, issue
 
 LOOPBACK = Address("127.0.0.1", 0)

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import ConnectFailed, OutcomeUnknown, StorageError
+from hdfsd.base.ports.coordination import LockView, SessionState
 from hdfsd.io.locks.file import LOCK_NAME, FileLockCoordination
-from hdfsd.ports.coordination import LockView, SessionState
 
 HOLDER = """
 import asyncio, sys

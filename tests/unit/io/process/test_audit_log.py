@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.audit import LOGGER_KEY, AuditSettings
 from hdfsd.base.errors import ConfigError
-from hdfsd.base.logger_names import AUDIT
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.audit import LOGGER_KEY, AuditSettings
+from hdfsd.base.logs.logger_names import AUDIT
 from hdfsd.io.process import logs
 from hdfsd.io.process.audit_log import FILE_NAME, open_audit_log, with_audit_properties
 

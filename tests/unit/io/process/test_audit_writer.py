@@ -11,8 +11,8 @@ from contextlib import closing
 
 import pytest
 
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.audit import AuditSettings
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.audit import AuditSettings
 from hdfsd.io.process import audit_writer
 from hdfsd.io.process.audit_writer import LINE_BYTES, AuditWriter
 from tests.support.waiting import PATIENCE_S, wait_for

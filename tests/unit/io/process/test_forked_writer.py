@@ -14,9 +14,9 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.ports.forked_writer import SnapshotFailed, SnapshotLost, WrittenFile
 from hdfsd.io.process import forked_writer
 from hdfsd.io.process.forked_writer import BUFFER_BYTES, ForkingSnapshotWriter, _while_child_of
-from hdfsd.ports.forked_writer import SnapshotFailed, SnapshotLost, WrittenFile
 from tests.support.waiting import PATIENCE_S
 
 

@@ -14,15 +14,15 @@ import pytest
 
 from hdfsd.base.errors import ConnectFailed, CorruptData
 from hdfsd.base.ids import Address
+from hdfsd.base.ports.heartbeat import BEAT_BYTES, Beat
 from hdfsd.io.process.heartbeat import HeartbeatSender, LocalHeartbeats, evidence_of, is_trusted
-from hdfsd.ports.heartbeat import BEAT_BYTES, Beat
 
 PATIENCE_S = 60.0
 GIVER = """
 import sys, time
 from hdfsd.base.ids import Address
 from hdfsd.io.process.heartbeat import HeartbeatSender
-from hdfsd.ports.heartbeat import Beat
+from hdfsd.base.ports.heartbeat import Beat
 giver = HeartbeatSender(Address(sys.argv[1], 8020))
 print("up", flush=True)
 while True:

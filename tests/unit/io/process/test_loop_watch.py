@@ -11,9 +11,9 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.ports.heartbeat import Beat
+from hdfsd.base.ports.stalls import Stall
 from hdfsd.io.process.loop_watch import COLLECTION, LoopWatch
-from hdfsd.ports.heartbeat import Beat
-from hdfsd.ports.stalls import Stall
 
 PATIENCE_S = 60.0
 LONG_S = 0.4

@@ -7,16 +7,16 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.protection.security import SecuritySettings
+from hdfsd.base.config.shared_names import FoundHost
 from hdfsd.base.errors import ConfigError
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import DelegationTokenIdentifier, Token
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.protection.security import SecuritySettings
-from hdfsd.config.shared_names import FoundHost
 from hdfsd.io.security.held_tokens import write_token_file
 from hdfsd.io.security.login import RealLogin
-from hdfsd.security.tokens.encoding import HDFS_KIND, to_url_string, write_identifier
-from hdfsd.security.tokens.token_files import token_file
+from hdfsd.protocol.security.tokens.encoding import HDFS_KIND, to_url_string, write_identifier
+from hdfsd.protocol.security.tokens.token_files import token_file
 
 KEYS = {
     "fs.defaultFS": "hdfs://ns",

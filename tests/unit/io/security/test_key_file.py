@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from hdfsd.base.errors import IOFault, StorageError
+from hdfsd.base.ports.key_provider import KeyOptions
 from hdfsd.io.security.key_file import KeyFile
-from hdfsd.kms.keyring import Keyring
-from hdfsd.ports.key_provider import KeyOptions
+from hdfsd.protocol.kms.keyring import Keyring
 
 
 def opened(path: Path, password: str = "none") -> KeyFile:

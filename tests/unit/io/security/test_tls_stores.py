@@ -14,8 +14,8 @@ from cryptography.hazmat.primitives.serialization.pkcs12 import (
     serialize_java_truststore,
 )
 
+from hdfsd.base.config.protection.tls import TLS_VERSIONS, KeyFile, ServerTlsSettings
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.protection.tls import TLS_VERSIONS, KeyFile, ServerTlsSettings
 from hdfsd.io.security.tls_stores import server_context, trusting_context
 from tests.support.certificates import Identity, authority, issue
 from tests.support.waiting import wait_for

@@ -8,15 +8,15 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.web_addresses import TlsAddress, url_of
 from hdfsd.base.errors import ConfigError, ConnectFailed
 from hdfsd.base.ids import Address
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.web_addresses import TlsAddress, url_of
+from hdfsd.base.ports.http import HttpRequest, HttpResponse
 from hdfsd.io.http import server_and_client as http
 from hdfsd.io.http.server_and_client import RealHttpClient, RealHttpServer
 from hdfsd.io.security.web_tls import ClientTls, server_tls
 from hdfsd.io.site import read_configuration
-from hdfsd.ports.http import HttpRequest, HttpResponse
 from tests.support.certificates import Identity, authority, issue
 from tests.support.waiting import until
 

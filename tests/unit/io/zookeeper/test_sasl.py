@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from hdfsd.config.protection.security import SecuritySettings
+from hdfsd.base.config.protection.security import SecuritySettings
 from hdfsd.io.zookeeper.sasl import CONTROLLER_OPTIONS, JOURNAL_OPTIONS, login_for
 
 CLIENT = (

@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 
 from hdfsd.namenode.background.lazy_persist_scrubber import scrub, scrub_regularly
-from hdfsd.sim.ports.world import SimWorld
-from hdfsd.wire.messages import acl, client_namenode
-from hdfsd.wire.storage_policies import DISK, RAM_DISK
+from hdfsd.protocol.wire.messages import acl, client_namenode
+from hdfsd.protocol.wire.storage_policies import DISK, RAM_DISK
+from simulator.ports.world import SimWorld
 from tests.support.fakes.small_namenode import HandlerRig, block_of, extended
 
 c = client_namenode

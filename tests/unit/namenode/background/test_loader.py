@@ -10,11 +10,11 @@ import pytest
 
 from hdfsd.base.errors import CorruptData, StorageError
 from hdfsd.base.ids import InodeId, NamespaceInfo, StorageInfo, TxId
-from hdfsd.blocks.manager import BlockManager
 from hdfsd.namenode.background.loader import replay_local
+from hdfsd.namenode.blocks.manager import BlockManager
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
-from hdfsd.wire.messages import acl
+from hdfsd.protocol.wire.messages import acl
 from tests.support.child_ids import child_ids
 from tests.support.fakes.small_namenode import (
     INFO,

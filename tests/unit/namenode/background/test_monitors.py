@@ -11,7 +11,7 @@ import pytest
 
 from hdfsd.base.errors import SafeModeFault, StorageError
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.editlog.ops import (
+from hdfsd.journal.editlog.ops import (
     CloseOp,
     EditOp,
     PermissionStatus,
@@ -20,8 +20,8 @@ from hdfsd.editlog.ops import (
     TruncateOp,
 )
 from hdfsd.namenode.background.monitors import HANDOVER_MS
-from hdfsd.namespace import mutate
-from hdfsd.wire.messages import acl, client_namenode, datanode, hdfs
+from hdfsd.namenode.namespace import mutate
+from hdfsd.protocol.wire.messages import acl, client_namenode, datanode, hdfs
 from tests.support.datanodes import registration
 from tests.support.fakes.small_namenode import LivingNameNode, call, on_virtual_time
 

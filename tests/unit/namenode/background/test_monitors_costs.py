@@ -6,10 +6,10 @@ import asyncio
 
 import pytest
 
-from hdfsd.blocks.host_lists import HostEntry, HostLists
-from hdfsd.editlog.ops import DeleteOp, ReassignLeaseOp
-from hdfsd.namespace.mutate import files_in_recovery
-from hdfsd.wire.messages import client_namenode as pb
+from hdfsd.journal.editlog.ops import DeleteOp, ReassignLeaseOp
+from hdfsd.namenode.blocks.host_lists import HostEntry, HostLists
+from hdfsd.namenode.namespace.mutate import files_in_recovery
+from hdfsd.protocol.wire.messages import client_namenode as pb
 from tests.support.deep_trees import lines_by_step, lines_of
 from tests.support.fakes.driven_namenode import DrivenNameNode
 from tests.support.sizes import SetSizes

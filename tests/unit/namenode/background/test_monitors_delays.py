@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from hdfsd.wire.messages import datanode
+from hdfsd.protocol.wire.messages import datanode
 from tests.support.fakes.driven_namenode import DrivenNameNode
 from tests.support.fakes.small_namenode import call
 

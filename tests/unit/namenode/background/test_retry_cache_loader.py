@@ -10,15 +10,15 @@ import pytest
 
 from hdfsd.base.errors import CorruptData, InvariantBroken, QuorumLost
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
-from hdfsd.editlog import codec
-from hdfsd.editlog.ops import DeleteOp, EditOp, SetPermissionsOp, StartLogSegmentOp, TimesOp
-from hdfsd.editlog.receipts import Outcome, Receipt
+from hdfsd.base.ports.journal import EditsChunk, SegmentInfo
+from hdfsd.journal.editlog import codec
+from hdfsd.journal.editlog.ops import DeleteOp, EditOp, SetPermissionsOp, StartLogSegmentOp, TimesOp
+from hdfsd.journal.editlog.receipts import Outcome, Receipt
 from hdfsd.namenode.background.retry_cache_loader import RecentCalls, load_recent_calls
 from hdfsd.namenode.state.state import NameNodeState
-from hdfsd.ports.journal import EditsChunk, SegmentInfo
 from tests.support.fakes.small_namenode import CLIENT, new_state, settings
 from tests.support.sizes import SetSizes
-from tests.unit.editlog.test_receipts import op_of
+from tests.unit.journal.editlog.test_receipts import op_of
 
 LAST = 100
 

@@ -7,9 +7,9 @@ from datetime import datetime
 
 import pytest
 
-from hdfsd.editlog.ops import DeleteOp, EditOp, RenameOp
+from hdfsd.journal.editlog.ops import DeleteOp, EditOp, RenameOp
 from hdfsd.namenode.background.trash_emptier import TrashEmptier
-from hdfsd.wire.messages import acl, client_namenode
+from hdfsd.protocol.wire.messages import acl, client_namenode
 from tests.support.fakes.small_namenode import LivingNameNode, call, on_virtual_time, settings
 
 c = client_namenode

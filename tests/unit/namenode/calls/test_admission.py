@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import IncorrectVersion
-from hdfsd.config.configuration import Configuration
 from hdfsd.daemons.namenode.operator_files import operator_files
 from hdfsd.namenode.calls.admission import Admission
 from hdfsd.namenode.services.datanode import DatanodeService
-from hdfsd.wire.messages import datanode
-from hdfsd.wire.services import DATANODE_PROTOCOL
+from hdfsd.protocol.wire.messages import datanode
+from hdfsd.protocol.wire.services import DATANODE_PROTOCOL
 from tests.support.datanodes import registration
 from tests.support.fakes.small_namenode import HandlerRig, call
 

@@ -12,12 +12,12 @@ import pytest
 
 from hdfsd.base import native
 from hdfsd.base.errors import StandbyError
-from hdfsd.base.logger_names import AUDIT
+from hdfsd.base.logs.logger_names import AUDIT
 from hdfsd.namenode.calls import audit
-from hdfsd.rpc.client_connection import Response
-from hdfsd.wire.framing import delimited, frame
-from hdfsd.wire.messages import Message, acl, rpc_header
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.protocol.rpc.calling.client_connection import Response
+from hdfsd.protocol.wire.framing import delimited, frame
+from hdfsd.protocol.wire.messages import Message, acl, rpc_header
+from hdfsd.protocol.wire.messages import client_namenode as c
 from tests.support.fakes.audit_output import RecordedAudit
 from tests.support.fakes.served_namenode import METHODS, ServedNameNode, frame_of
 from tests.support.fakes.small_namenode import CLIENT

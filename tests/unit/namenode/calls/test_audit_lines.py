@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.settings.audit import AuditSettings
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.settings.audit import AuditSettings
 from hdfsd.namenode.calls.audit_lines import FIELD_CHARS_MAX, caller_fields, escaped, line_end
-from hdfsd.rpc.connection import Caller
-from hdfsd.wire.messages import rpc_header
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.wire.messages import rpc_header
 
 CONTEXT = "hadoop.caller.context."
 ON = {CONTEXT + "enabled": "true"}

@@ -6,9 +6,9 @@ import pytest
 
 from hdfsd.namenode.calls.audit_rules import RULE_MAKERS, RULES, permission_at
 from hdfsd.namenode.calls.native_calls import run_handlers
-from hdfsd.wire.messages import acl, encryption
-from hdfsd.wire.messages import client_namenode as c
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.messages import acl, encryption
+from hdfsd.protocol.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 from tests.support.fakes.small_namenode import HandlerRig
 
 

@@ -13,13 +13,13 @@ from hdfsd.base.errors import AccessControl, FileNotFound
 from hdfsd.base.ids import Block, InodeId
 from hdfsd.namenode.calls import block_access
 from hdfsd.namenode.calls.block_access import BlockAccess
+from hdfsd.namenode.namespace.checks.permission import Principal
 from hdfsd.namenode.services.namenode import PeerService
-from hdfsd.namespace.checks.permission import Principal
-from hdfsd.security.tokens.block_keys import DataNodeKeys
-from hdfsd.security.tokens.block_tokens import AccessMode, BlockTokenIdentifier
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.wire.messages import acl, datanode, erasure_coding, hdfs, namenode
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.protocol.security.tokens.block_keys import DataNodeKeys
+from hdfsd.protocol.security.tokens.block_tokens import AccessMode, BlockTokenIdentifier
+from hdfsd.protocol.wire.messages import acl, datanode, erasure_coding, hdfs, namenode
+from hdfsd.protocol.wire.messages import client_namenode as c
+from simulator.ports.randomness import SimDice
 from tests.support.datanodes import registration
 from tests.support.fakes.small_namenode import POOL, HandlerRig, block_of, call, extended
 from tests.support.sizes import SetSizes

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import AccessControl, IOFault, SafeModeFault
-from hdfsd.wire.messages import client_namenode as c
-from hdfsd.wire.methods import Access
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS, Method
+from hdfsd.protocol.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.methods import Access
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS, Method
 from tests.support.fakes.small_namenode import CLIENT, HandlerRig, call
 
 METHODS = PROTOCOLS[CLIENT_PROTOCOL].methods.values()

@@ -10,14 +10,14 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import AccessControl, InvalidToken, IOFault, RetriableError, SafeModeFault
-from hdfsd.base.logger_names import AUDIT
-from hdfsd.editlog import ops
+from hdfsd.base.logs.logger_names import AUDIT
+from hdfsd.journal.editlog import ops
 from hdfsd.namenode.calls.audit import AuditLog
 from hdfsd.namenode.calls.delegation_tokens import DelegationTokens
-from hdfsd.rpc.caller import Caller, proven_caller
-from hdfsd.security.sasl import AuthMethod, Identity
-from hdfsd.security.tokens.encoding import from_proto, parse_identifier
-from hdfsd.wire.messages import security
+from hdfsd.protocol.rpc.caller import Caller, proven_caller
+from hdfsd.protocol.security.sasl import AuthMethod, Identity
+from hdfsd.protocol.security.tokens.encoding import from_proto, parse_identifier
+from hdfsd.protocol.wire.messages import security
 from tests.support.fakes.audit_output import RecordedAudit
 from tests.support.fakes.kerberos import FakeLogin
 from tests.support.fakes.small_namenode import HandlerRig, LivingNameNode, call, on_virtual_time

@@ -10,9 +10,9 @@ import pytest
 from hdfsd.base.errors import AuthorizationFailed, StandbyError
 from hdfsd.namenode.calls.direct_reads import DirectReads
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.rpc.connection import Caller
-from hdfsd.rpc.policy import CallPolicy, HeldCall
-from hdfsd.wire.messages import Message
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.rpc.policy import CallPolicy, HeldCall
+from hdfsd.protocol.wire.messages import Message
 from tests.support.fakes.stages import set_stages
 from tests.support.fixed_states import gate_for
 

@@ -8,11 +8,11 @@ import pytest
 
 from hdfsd.base.errors import AccessControl, IOFault, RetriableError, SafeModeFault, StandbyError
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
-from hdfsd.editlog.ops import SetGenstampV2Op
+from hdfsd.journal.editlog.ops import SetGenstampV2Op
 from hdfsd.namenode.calls.handler_context import block_of
 from hdfsd.namenode.state.write_replies import packed
-from hdfsd.rpc.connection import Caller
-from hdfsd.wire.messages import client_namenode, hdfs
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.wire.messages import client_namenode, hdfs
 from tests.support.fakes.small_namenode import CLIENT, POOL, HandlerRig, call
 
 ANSWER = client_namenode.DeleteResponseProto(result=True)

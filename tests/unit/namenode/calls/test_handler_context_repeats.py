@@ -12,10 +12,10 @@ import pytest
 
 from hdfsd.base.errors import AccessControl, FileNotFound, IOFault, SafeModeFault
 from hdfsd.base.ids import TxId
-from hdfsd.editlog import ops
+from hdfsd.journal.editlog import ops
 from hdfsd.namenode.state.retry_cache import RetryCache
-from hdfsd.wire.messages import acl
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.messages import acl
+from hdfsd.protocol.wire.messages import client_namenode as c
 from tests.support.fakes.small_namenode import HandlerRig
 from tests.unit.namenode.calls.test_delegation_tokens import ALICE, KEYS, YARN, by
 from tests.unit.namenode.state.test_write_replies import Pair, creation, truncation

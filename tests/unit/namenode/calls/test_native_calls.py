@@ -4,6 +4,8 @@ from copy import copy
 
 import pytest
 
+from hdfsd.base.config.protection.token_signing import ALGORITHM_KEY
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.errors import (
     ObserverRetryOnActive,
     RetriableError,
@@ -11,13 +13,11 @@ from hdfsd.base.errors import (
     StandbyError,
     UnknownCryptoProtocolVersion,
 )
-from hdfsd.config.protection.token_signing import ALGORITHM_KEY
-from hdfsd.config.settings.namespace import Limits
 from hdfsd.namenode.ha.observer_reads import ObserverReads
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.rpc.client_connection import Response
-from hdfsd.wire.messages import Message, acl, rpc_header
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.protocol.rpc.calling.client_connection import Response
+from hdfsd.protocol.wire.messages import Message, acl, rpc_header
+from hdfsd.protocol.wire.messages import client_namenode as c
 from tests.support.fakes.served_namenode import ServedNameNode, frame_of
 from tests.support.fakes.small_namenode import block_of, extended
 from tests.support.fakes.stages import set_stages

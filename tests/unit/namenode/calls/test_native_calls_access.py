@@ -8,14 +8,14 @@ from random import Random
 
 import pytest
 
-from hdfsd.namespace.checks.permission import Principal
-from hdfsd.rpc import shared_runs
-from hdfsd.wire.messages import Message, acl
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.namenode.namespace.checks.permission import Principal
+from hdfsd.protocol.rpc import shared_runs
+from hdfsd.protocol.wire.messages import Message, acl
+from hdfsd.protocol.wire.messages import client_namenode as c
 from tests.support.fakes.served_namenode import ServedNameNode, frame_of
 from tests.support.twin_seeds import comparable
 from tests.unit.namenode.calls.test_native_calls import MODE, write_one_block
-from tests.unit.rpc.test_shared_runs import Peer, connect, turn
+from tests.unit.protocol.rpc.test_shared_runs import Peer, connect, turn
 
 pytestmark = pytest.mark.usefixtures("extension")
 

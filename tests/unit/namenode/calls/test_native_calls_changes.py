@@ -7,15 +7,15 @@ from typing import NamedTuple
 import pytest
 
 from hdfsd.base.errors import AccessControl, InvariantBroken, IOFault
-from hdfsd.editlog import ops
-from hdfsd.image.load import load
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.checks.permission import Principal
+from hdfsd.namenode.namespace.checks.resolve import resolve
 from hdfsd.namenode.state import native_changes
-from hdfsd.namespace.checks.permission import Principal
-from hdfsd.namespace.checks.resolve import resolve
-from hdfsd.wire.messages import Message, acl
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.messages import Message, acl
+from hdfsd.protocol.wire.messages import client_namenode as c
 from tests.support.fakes.served_namenode import ServedNameNode, frame_of
 from tests.support.fakes.zones import Tree
 from tests.support.random_calls import JOBS, LONG_MAX

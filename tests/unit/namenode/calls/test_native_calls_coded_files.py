@@ -13,13 +13,13 @@ from hdfsd.base.errors import (
     TypeQuotaExceeded,
     UnknownCryptoProtocolVersion,
 )
-from hdfsd.editlog import ops
+from hdfsd.journal.editlog import ops
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.rpc.client_connection import Response
-from hdfsd.sim.ports.key_provider import SimKeyProvider
-from hdfsd.wire.messages import Message, acl, hdfs
-from hdfsd.wire.messages import client_namenode as c
-from hdfsd.wire.messages import erasure_coding as ec
+from hdfsd.protocol.rpc.calling.client_connection import Response
+from hdfsd.protocol.wire.messages import Message, acl, hdfs
+from hdfsd.protocol.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.messages import erasure_coding as ec
+from simulator.ports.key_provider import SimKeyProvider
 from tests.support.fakes.audit_output import RecordedAudit
 from tests.support.fakes.served_namenode import ServedNameNode, frame_of
 from tests.support.fakes.small_namenode import extended

@@ -8,11 +8,11 @@ from collections.abc import Awaitable, Callable
 import pytest
 
 from hdfsd.base.errors import IOFault, RetriableError
+from hdfsd.base.ports.groups import EXPIRY_LIFETIMES, LookupTooLong
 from hdfsd.namenode.calls import principals
 from hdfsd.namenode.calls.principals import Lifetimes, Principals, Rights
-from hdfsd.ports.groups import EXPIRY_LIFETIMES, LookupTooLong
-from hdfsd.rpc.access import group_cache
-from hdfsd.rpc.connection import Caller
+from hdfsd.protocol.rpc.access import group_cache
+from hdfsd.protocol.rpc.connection import Caller
 from tests.support.fakes.small_namenode import ManualClock
 
 LIVES = Lifetimes(known_ms=300_000, unknown_ms=30_000)

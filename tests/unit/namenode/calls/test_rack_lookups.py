@@ -11,13 +11,13 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import ConfigError, InvalidTopology, UnresolvedTopology
-from hdfsd.blocks.topology.racks import DEFAULT_RACK
-from hdfsd.blocks.topology.sources import RackSource, ScriptFailed, WrongCount
+from hdfsd.namenode.blocks.topology.racks import DEFAULT_RACK
+from hdfsd.namenode.blocks.topology.sources import RackSource, ScriptFailed, WrongCount
 from hdfsd.namenode.calls import rack_lookups as module
 from hdfsd.namenode.calls.rack_lookups import RackLookups
-from hdfsd.rpc.connection import Caller
+from hdfsd.protocol.rpc.connection import Caller
 from tests.support.fakes.small_namenode import ManualClock
-from tests.unit.blocks.conftest import World
+from tests.unit.namenode.blocks.conftest import World
 
 A, B, C, CLIENT = "10.0.0.1", "10.0.0.2", "10.0.0.3", "10.9.9.9"
 

@@ -7,13 +7,13 @@ import logging
 
 import pytest
 
-from hdfsd.base.logger_names import AUDIT
+from hdfsd.base.logs.logger_names import AUDIT
 from hdfsd.namenode.calls.routed_calls import RoutedCalls
-from hdfsd.rpc.caller import Caller, Origin
-from hdfsd.rpc.connection import Request
-from hdfsd.security.sasl import AuthMethod, Identity
-from hdfsd.wire.messages import acl, rpc_header
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.protocol.rpc.caller import Caller, Origin
+from hdfsd.protocol.rpc.connection import Request
+from hdfsd.protocol.security.sasl import AuthMethod, Identity
+from hdfsd.protocol.wire.messages import acl, rpc_header
+from hdfsd.protocol.wire.messages import client_namenode as c
 from tests.support.fakes.audit_output import RecordedAudit
 from tests.support.fakes.served_namenode import ServedNameNode
 from tests.support.fakes.small_namenode import HandlerRig

@@ -10,14 +10,14 @@ import pytest
 
 from hdfsd.base.errors import IllegalArgument, IncorrectVersion, IOFault, UnregisteredNode
 from hdfsd.base.ids import Address
-from hdfsd.editlog import codec
+from hdfsd.journal.editlog import codec
 from hdfsd.namenode.edits import backup_queue, backup_stream
 from hdfsd.namenode.edits.backup_nodes import Subordinate
-from hdfsd.rpc.client import RpcClient
-from hdfsd.rpc.server import Call, RpcServer
-from hdfsd.wire.messages import hdfs_server, journal
-from hdfsd.wire.services import JOURNAL_PROTOCOL
-from hdfsd.wire.storage_info import storage_message
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.rpc.server import Call, RpcServer
+from hdfsd.protocol.wire.messages import hdfs_server, journal
+from hdfsd.protocol.wire.services import JOURNAL_PROTOCOL
+from hdfsd.protocol.wire.storage_info import storage_message
 from tests.support.fakes.small_namenode import (
     INFO,
     LivingNameNode,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.ids import TxId
-from hdfsd.editlog.frames import Run
+from hdfsd.journal.editlog.frames import Run
 from hdfsd.namenode.edits import backup_queue
 from hdfsd.namenode.edits.backup_queue import BackupQueue, SegmentStart
 

@@ -8,12 +8,17 @@ import pytest
 
 from hdfsd.base.errors import QuorumLost
 from hdfsd.base.ids import TxId
-from hdfsd.editlog import codec
-from hdfsd.editlog.ops import DeleteOp, EndLogSegmentOp, StartLogSegmentOp
+from hdfsd.journal.editlog import codec
+from hdfsd.journal.editlog.ops import DeleteOp, EndLogSegmentOp, StartLogSegmentOp
 from hdfsd.namenode.edits.committer import FLUSHES_MAX, Committer
 from hdfsd.namenode.edits.local_edits import EditsLost
-from hdfsd.wire.messages import client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL, DATANODE_PROTOCOL, HA_SERVICE_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.messages import client_namenode
+from hdfsd.protocol.wire.services import (
+    CLIENT_PROTOCOL,
+    DATANODE_PROTOCOL,
+    HA_SERVICE_PROTOCOL,
+    PROTOCOLS,
+)
 from tests.support.fakes.clocks import ManualClock
 
 

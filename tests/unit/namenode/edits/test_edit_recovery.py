@@ -8,9 +8,9 @@ import pytest
 
 from hdfsd.base.errors import NotBuilt
 from hdfsd.base.ids import TxId
-from hdfsd.editlog import codec
-from hdfsd.editlog.ops import SetGenstampV2Op
-from hdfsd.editlog.segment import header
+from hdfsd.journal.editlog import codec
+from hdfsd.journal.editlog.ops import SetGenstampV2Op
+from hdfsd.journal.editlog.segment import header
 from hdfsd.namenode.edits.edit_recovery import Edit, Question, not_applied, read_segment
 
 LAST = 8

@@ -8,11 +8,11 @@ import pytest
 
 from hdfsd.base.errors import QuorumLost
 from hdfsd.base.ids import TxId
-from hdfsd.editlog.ops import ConcatDeleteOp, DeleteOp, SetQuotaOp, StartLogSegmentOp
+from hdfsd.base.ports.journal import EditsChunk, SegmentInfo
+from hdfsd.journal.editlog.ops import ConcatDeleteOp, DeleteOp, SetQuotaOp, StartLogSegmentOp
+from hdfsd.journal.rules.journal_content import EditsGone
 from hdfsd.namenode.edits.inotify_reader import READS_MAX, EventReader
-from hdfsd.ports.journal import EditsChunk, SegmentInfo
-from hdfsd.ports.journal_content import EditsGone
-from hdfsd.wire.messages import inotify
+from hdfsd.protocol.wire.messages import inotify
 from tests.support.fakes.memory_journal import JournalContent, MemoryJournal
 from tests.support.sizes import SetSizes
 

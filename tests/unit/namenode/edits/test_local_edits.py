@@ -3,13 +3,13 @@ import pathlib
 
 import pytest
 
+from hdfsd.base.config.nameservices import JournalAddress, SharedDirectory
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import Address, NamespaceInfo, StorageInfo, TxId
-from hdfsd.config.nameservices import JournalAddress, SharedDirectory
-from hdfsd.editlog import codec, segment
-from hdfsd.editlog.ops import DeleteOp, StartLogSegmentOp
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.io.files.queued_file import QueuedFile
+from hdfsd.journal.editlog import codec, segment
+from hdfsd.journal.editlog.ops import DeleteOp, StartLogSegmentOp
 from hdfsd.namenode.edits.local_edits import EditsLost, LocalEdits, may_sync_late
 from hdfsd.namenode.storage.name_directories import NameStorage
 

@@ -8,10 +8,10 @@ import pytest
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import TxId
-from hdfsd.editlog import codec
+from hdfsd.base.ports.journal import EditsChunk
+from hdfsd.journal.editlog import codec
 from hdfsd.namenode.edits import local_reader
 from hdfsd.namenode.edits.local_reader import LocalReader
-from hdfsd.ports.journal import EditsChunk
 from tests.support.fakes.small_namenode import LivingNameNode, durable, mkdirs, on_virtual_time
 
 

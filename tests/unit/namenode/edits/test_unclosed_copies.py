@@ -6,8 +6,8 @@ import pytest
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import TxId
-from hdfsd.editlog import codec, segment
-from hdfsd.editlog.ops import DeleteOp
+from hdfsd.journal.editlog import codec, segment
+from hdfsd.journal.editlog.ops import DeleteOp
 from hdfsd.namenode.edits.unclosed_copies import Copy, examine, require_witness
 
 FRAMES = [codec.encode(DeleteOp("/" + "x" * 60, 1, b"", -2), txid) for txid in range(1, 31)]

@@ -6,11 +6,11 @@ import asyncio
 from typing import Any
 
 from hdfsd.base.errors import StorageError
+from hdfsd.base.ports.forked_writer import SnapshotLost
 from hdfsd.namenode.ha.crash_recovery import CrashRecovery
 from hdfsd.namenode.storage.crash_mark import mark_paths, read_mark
 from hdfsd.namenode.storage.image_check import checker
-from hdfsd.ports.forked_writer import SnapshotLost
-from hdfsd.wire.messages import ha_service
+from hdfsd.protocol.wire.messages import ha_service
 from tests.support.fakes.small_namenode import (
     LivingNameNode,
     durable,

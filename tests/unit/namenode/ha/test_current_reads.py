@@ -13,7 +13,7 @@ from hdfsd.base.ids import Address
 from hdfsd.namenode.calls.direct_reads import READ
 from hdfsd.namenode.ha.current_reads import CurrentReads
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.sim.ports.world import SimWorld
+from simulator.ports.world import SimWorld
 
 
 class Cluster:

@@ -1,7 +1,7 @@
 from __future__ import annotations
 
 from hdfsd.namenode.ha.fitness import LAG_TXNS_MAX, obstacle_to_serving
-from tests.unit.blocks.conftest import World
+from tests.unit.namenode.blocks.conftest import World
 
 
 def obstacle(world: World, lag_txns: int | None = 0) -> str:

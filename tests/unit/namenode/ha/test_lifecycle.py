@@ -18,21 +18,21 @@ from hdfsd.base.errors import (
     ServiceFailed,
     StandbyError,
 )
-from hdfsd.blocks.safemode import SafeModeStatus
-from hdfsd.editlog.ops import (
+from hdfsd.journal.editlog.ops import (
     DeleteOp,
     EndLogSegmentOp,
     MkdirOp,
     PermissionStatus,
     StartLogSegmentOp,
 )
+from hdfsd.namenode.blocks.safemode import SafeModeStatus
 from hdfsd.namenode.ha.lifecycle import TIMELINE_ENTRIES, Lifecycle
 from hdfsd.namenode.ha.transition import TO_ACTIVE, Step
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.rpc.call import DirectCall
-from hdfsd.rpc.connection import Caller
-from hdfsd.wire.messages import acl, client_namenode
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.rpc.call import DirectCall
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.wire.messages import acl, client_namenode
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 from tests.support.fakes.small_namenode import (
     LivingNameNode,
     call,

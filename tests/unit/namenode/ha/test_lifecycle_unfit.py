@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from hdfsd.base.errors import ServiceFailed, StorageError
-from hdfsd.editlog.ops import MkdirOp
+from hdfsd.journal.editlog.ops import MkdirOp
 from hdfsd.namenode.state.allowed_calls import HAState
 from tests.support.fakes.memory_journal import JournalContent
 from tests.support.fakes.small_namenode import LivingNameNode, on_virtual_time

@@ -16,7 +16,7 @@ from hdfsd.namenode.ha.observer_reads import (
     ObserverReads,
     txns_to_wait_for,
 )
-from hdfsd.sim.ports.world import SimWorld
+from simulator.ports.world import SimWorld
 
 
 def play(story: Coroutine[Any, Any, None]) -> SimWorld:

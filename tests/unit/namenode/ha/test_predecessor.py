@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import AccessControl, ConnectFailed, OutcomeUnknown
+from hdfsd.journal.quorum.former_writer import FormerWriter
+from hdfsd.journal.rules.members import attach
 from hdfsd.namenode.ha.predecessor import BECOMING_ACTIVE, DRIFT_MS, POLL_MS, await_predecessor
-from hdfsd.quorum.former_writer import FormerWriter
-from hdfsd.sim.ports.world import SimWorld
-from hdfsd.storage.journal_members import attach
-from hdfsd.wire.messages import ha_service
+from hdfsd.protocol.wire.messages import ha_service
+from simulator.ports.world import SimWorld
 
 Status = ha_service.GetServiceStatusResponseProto
 ACTIVE, STANDBY = Status(state=ha_service.ACTIVE), Status(state=ha_service.STANDBY)

@@ -6,10 +6,10 @@ import asyncio
 
 import pytest
 
+from hdfsd.base.config.settings.locks import CONFIRMED_MS
 from hdfsd.base.errors import InvalidToken, RetriableError, StandbyError
-from hdfsd.config.settings.locks import CONFIRMED_MS
 from hdfsd.namenode.ha.token_logins import verify_token
-from hdfsd.security.sasl import TokenOwner
+from hdfsd.protocol.security.sasl import TokenOwner
 from tests.support.fakes.small_namenode import LivingNameNode, on_virtual_time
 
 OWNER = TokenOwner(b"password", "alice")

@@ -6,9 +6,9 @@ import pytest
 
 from hdfsd.base.errors import StandbyError
 from hdfsd.namenode.state.allowed_calls import HAState, category
-from hdfsd.rpc.server import handlers_of
-from hdfsd.wire.methods import Category
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.rpc.server import handlers_of
+from hdfsd.protocol.wire.methods import Category
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 from tests.support.fakes.small_namenode import HandlerRig
 from tests.support.fixed_states import gate_for
 

@@ -11,9 +11,9 @@ import pytest
 
 from hdfsd.base.errors import AccessControl, StandbyError
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.blocks.located import block_proto
+from hdfsd.namenode.blocks.located import block_proto
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.wire.messages import client_namenode, datanode, hdfs
+from hdfsd.protocol.wire.messages import client_namenode, datanode, hdfs
 from tests.support.datanodes import registration
 from tests.support.fakes.small_namenode import HandlerRig
 

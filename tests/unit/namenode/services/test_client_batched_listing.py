@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 import pytest
 
 from hdfsd.base.errors import IllegalArgument
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.messages import client_namenode as c
 from tests.support.fakes.small_namenode import HandlerRig
 from tests.unit.namenode.services.test_client_reads import make_file, with_nodes
 

@@ -10,8 +10,8 @@ import pytest
 
 from hdfsd.base.errors import AccessControl, HdfsdError, InvalidRequest, IOFault, SafeModeFault
 from hdfsd.base.ids import Block
-from hdfsd.namespace.checks.cache_pools import EXPIRY_MS_MAX, UNLIMITED
-from hdfsd.wire.messages import acl, client_namenode, datanode
+from hdfsd.namenode.namespace.checks.cache_pools import EXPIRY_MS_MAX, UNLIMITED
+from hdfsd.protocol.wire.messages import acl, client_namenode, datanode
 from tests.support.fakes.small_namenode import POOL, HandlerRig, block_of, call, extended
 from tests.support.sizes import SetSizes
 

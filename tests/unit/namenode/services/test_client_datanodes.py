@@ -16,9 +16,9 @@ from hdfsd.base.errors import (
     IOFault,
     StandbyError,
 )
-from hdfsd.blocks.host_lists import HostEntry, HostLists
+from hdfsd.namenode.blocks.host_lists import HostEntry, HostLists
 from hdfsd.namenode.calls.operator_files import OperatorFiles
-from hdfsd.wire.messages import client_namenode, datanode
+from hdfsd.protocol.wire.messages import client_namenode, datanode
 from tests.support.fakes.checked_files import CheckedFiles
 from tests.support.fakes.small_namenode import HandlerRig
 

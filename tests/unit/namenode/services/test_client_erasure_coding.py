@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.errors import AccessControl, HadoopIllegalArgument, UnsupportedAction
-from hdfsd.sim.ports.key_provider import SimKeyProvider
-from hdfsd.wire.messages import client_namenode, erasure_coding, hdfs
+from hdfsd.protocol.wire.messages import client_namenode, erasure_coding, hdfs
+from simulator.ports.key_provider import SimKeyProvider
 from tests.support.fakes.small_namenode import HandlerRig
 from tests.support.fakes.zones import ZoneRig, play
 

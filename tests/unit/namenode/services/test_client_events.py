@@ -10,8 +10,8 @@ from hdfsd.base.errors import AccessControl, Unsupported
 from hdfsd.base.ids import TxId
 from hdfsd.namenode.edits.inotify_reader import EventReader
 from hdfsd.namenode.edits.local_reader import LocalReader
-from hdfsd.wire.messages import client_namenode as c
-from hdfsd.wire.messages import inotify
+from hdfsd.protocol.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.messages import inotify
 from tests.support.fakes.small_namenode import (
     HandlerRig,
     LivingNameNode,

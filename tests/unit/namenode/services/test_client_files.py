@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.client_timeouts import RECOMMENDED
 from hdfsd.base.errors import (
     AccessControl,
     AlreadyBeingCreated,
@@ -23,12 +24,11 @@ from hdfsd.base.errors import (
     UnregisteredNode,
 )
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.blocks.blockmap import BlockState
-from hdfsd.blocks.manager_parts.lifecycle import FIRST_DATANODE_MS
-from hdfsd.config.client_timeouts import RECOMMENDED
-from hdfsd.editlog.ops import AppendOp, CloseOp, ReassignLeaseOp, UpdateBlocksOp
+from hdfsd.journal.editlog.ops import AppendOp, CloseOp, ReassignLeaseOp, UpdateBlocksOp
+from hdfsd.namenode.blocks.blockmap import BlockState
+from hdfsd.namenode.blocks.manager_parts.lifecycle import FIRST_DATANODE_MS
 from hdfsd.namenode.services import client_files
-from hdfsd.wire.messages import acl, client_namenode, datanode, hdfs
+from hdfsd.protocol.wire.messages import acl, client_namenode, datanode, hdfs
 from tests.support.datanodes import registration
 from tests.support.fakes.small_namenode import HandlerRig, block_of, extended
 

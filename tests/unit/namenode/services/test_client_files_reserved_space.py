@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
 from tests.support.fakes.small_namenode import HandlerRig
 
 

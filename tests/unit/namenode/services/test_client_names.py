@@ -18,7 +18,7 @@ from hdfsd.base.errors import (
     StandbyError,
     UnresolvedPath,
 )
-from hdfsd.wire.messages import acl, client_namenode, hdfs, xattr
+from hdfsd.protocol.wire.messages import acl, client_namenode, hdfs, xattr
 from tests.support.fakes.small_namenode import HandlerRig
 
 c = client_namenode

@@ -16,9 +16,9 @@ from hdfsd.base.errors import (
     SafeModeFault,
 )
 from hdfsd.base.ids import Block, TxId
-from hdfsd.editlog.ops import TimesOp
+from hdfsd.journal.editlog.ops import TimesOp
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.wire.messages import (
+from hdfsd.protocol.wire.messages import (
     acl,
     client_namenode,
     encryption,

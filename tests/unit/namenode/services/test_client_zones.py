@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.settings.namenode import TrashSettings
 from hdfsd.base.errors import AccessControl, IOFault, StandbyError
-from hdfsd.config.settings.namenode import TrashSettings
+from hdfsd.base.ports.key_provider import KmsUnreachable
 from hdfsd.namenode.background.trash_emptier import TrashEmptier
-from hdfsd.ports.key_provider import KmsUnreachable
-from hdfsd.sim.ports.key_provider import SimKeyProvider
-from hdfsd.wire.messages import client_namenode, encryption
+from hdfsd.protocol.wire.messages import client_namenode, encryption
+from simulator.ports.key_provider import SimKeyProvider
 from tests.support.fakes.zones import ZoneRig, play
 
 ONE_KEY = {"hadoop.security.kms.client.encrypted.key.cache.size": "1"}

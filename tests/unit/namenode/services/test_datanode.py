@@ -5,15 +5,15 @@ from types import SimpleNamespace
 
 import pytest
 
+from hdfsd.base.config.sizes import ORDINARY
 from hdfsd.base.errors import IOFault, UnregisteredNode
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
-from hdfsd.config.sizes import ORDINARY
-from hdfsd.editlog.ops import RollingUpgradeFinalizeOp, RollingUpgradeStartOp
+from hdfsd.journal.editlog.ops import RollingUpgradeFinalizeOp, RollingUpgradeStartOp
 from hdfsd.namenode.services.datanode import DatanodeLifelineService
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.rpc.server import handlers_of
-from hdfsd.wire.messages import datanode, hdfs, hdfs_server
-from hdfsd.wire.services import DATANODE_LIFELINE_PROTOCOL, DATANODE_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.rpc.server import handlers_of
+from hdfsd.protocol.wire.messages import datanode, hdfs, hdfs_server
+from hdfsd.protocol.wire.services import DATANODE_LIFELINE_PROTOCOL, DATANODE_PROTOCOL, PROTOCOLS
 from tests.support.fakes.small_namenode import POOL, HandlerRig
 
 

@@ -8,14 +8,14 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.replicas.blocks import BlockSettings
 from hdfsd.base.errors import IOFault, SafeModeFault, StandbyError
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.blocks.blockmap import BlockState
-from hdfsd.config.replicas.blocks import BlockSettings
-from hdfsd.editlog.ops import CloseOp, RollingUpgradeStartOp, UpdateBlocksOp
-from hdfsd.namespace.query import status as query
-from hdfsd.wire.messages import acl, client_namenode, datanode, hdfs, hdfs_server
-from hdfsd.wire.services import DATANODE_PROTOCOL
+from hdfsd.journal.editlog.ops import CloseOp, RollingUpgradeStartOp, UpdateBlocksOp
+from hdfsd.namenode.blocks.blockmap import BlockState
+from hdfsd.namenode.namespace.query import status as query
+from hdfsd.protocol.wire.messages import acl, client_namenode, datanode, hdfs, hdfs_server
+from hdfsd.protocol.wire.services import DATANODE_PROTOCOL
 from tests.support.fakes.small_namenode import POOL, HandlerRig, block_of, call
 
 c = client_namenode

@@ -12,10 +12,10 @@ import pytest
 from hdfsd.base.errors import AccessControl, HealthCheckFailed, ServiceFailed
 from hdfsd.namenode.services.ha import HaService
 from hdfsd.namenode.state.allowed_calls import HAState
-from hdfsd.rpc.server import handlers_of
-from hdfsd.wire.messages import ha_service
-from hdfsd.wire.services import HA_SERVICE_PROTOCOL, PROTOCOLS
-from hdfsd.wire.status_texts import BY_COMMAND, IN_SAFE_MODE
+from hdfsd.protocol.rpc.server import handlers_of
+from hdfsd.protocol.wire.messages import ha_service
+from hdfsd.protocol.wire.services import HA_SERVICE_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.status_texts import BY_COMMAND, IN_SAFE_MODE
 from tests.support.fakes.small_namenode import HandlerRig, call
 
 h = ha_service

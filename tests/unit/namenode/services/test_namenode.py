@@ -17,14 +17,14 @@ from hdfsd.base.errors import (
     StandbyError,
 )
 from hdfsd.base.ids import TxId
+from hdfsd.daemons.web.namenode.stored_files import StoredFiles
+from hdfsd.namenode.namespace.mutate.satisfier import take_request
 from hdfsd.namenode.services.namenode import PeerService
 from hdfsd.namenode.upgrade.rollback_images import RollbackImages
-from hdfsd.namespace.mutate.satisfier import take_request
-from hdfsd.web.namenode.stored_files import StoredFiles
-from hdfsd.wire.integers import int64
-from hdfsd.wire.messages import client_namenode, hdfs_server, namenode
-from hdfsd.wire.services import NAMENODE_PROTOCOL, PROTOCOLS
-from hdfsd.wire.storage_info import storage_message
+from hdfsd.protocol.wire.integers import int64
+from hdfsd.protocol.wire.messages import client_namenode, hdfs_server, namenode
+from hdfsd.protocol.wire.services import NAMENODE_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.storage_info import storage_message
 from tests.support.fakes.small_namenode import (
     INFO,
     POOL,

@@ -7,11 +7,11 @@ from typing import Any, cast
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
+from hdfsd.base.config.replicas.blocks import BlockSettings
+from hdfsd.base.config.replicas.storage_policies import MODE_KEY
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.errors import ConfigError
-from hdfsd.config.configuration import Configuration
-from hdfsd.config.replicas.blocks import BlockSettings
-from hdfsd.config.replicas.storage_policies import MODE_KEY
-from hdfsd.config.settings.namespace import Limits
 from hdfsd.namenode.services.reconfigurable import ITEMS_KEY, reconfigurable
 
 CHANGED = {

@@ -9,12 +9,15 @@ import pytest
 from hdfsd.base.errors import AccessControl, AuthorizationFailed, ConfigError, IOFault
 from hdfsd.base.ids import TxId
 from hdfsd.namenode.services.refresh import AuthorizationPolicyService, RefreshService
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.access.service_authorization import ServiceAuthorization
-from hdfsd.rpc.access.service_policy import ServiceRule
-from hdfsd.wire.extension_ids import CATCH_UP, UNKNOWN_EXTENSION
-from hdfsd.wire.messages import generic_refresh, refresh_authorization_policy
-from hdfsd.wire.services import GENERIC_REFRESH_PROTOCOL, REFRESH_AUTHORIZATION_POLICY_PROTOCOL
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.rpc.access.service_authorization import ServiceAuthorization
+from hdfsd.protocol.rpc.access.service_policy import ServiceRule
+from hdfsd.protocol.wire.extension_ids import CATCH_UP, UNKNOWN_EXTENSION
+from hdfsd.protocol.wire.messages import generic_refresh, refresh_authorization_policy
+from hdfsd.protocol.wire.services import (
+    GENERIC_REFRESH_PROTOCOL,
+    REFRESH_AUTHORIZATION_POLICY_PROTOCOL,
+)
 from tests.support.fakes.small_namenode import HandlerRig, call
 
 

@@ -7,13 +7,13 @@ from collections.abc import Mapping
 
 import pytest
 
+from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import AuthorizationFailed, ConfigError, IOFault
-from hdfsd.config.configuration import Configuration
 from hdfsd.namenode.services.users import UserMappingsService
-from hdfsd.rpc.access.impersonation import Impersonation
-from hdfsd.rpc.connection import Caller
-from hdfsd.security.proxy_users import ProxyUser, proxy_users
-from hdfsd.wire.messages import refresh_user_mappings
+from hdfsd.protocol.rpc.access.impersonation import Impersonation
+from hdfsd.protocol.rpc.connection import Caller
+from hdfsd.protocol.security.proxy_users import ProxyUser, proxy_users
+from hdfsd.protocol.wire.messages import refresh_user_mappings
 from tests.support.fakes.small_namenode import call
 
 REQUEST = refresh_user_mappings.RefreshSuperUserGroupsConfigurationRequestProto()

@@ -4,8 +4,8 @@ import pytest
 
 from hdfsd.base.errors import StandbyError
 from hdfsd.namenode.state.allowed_calls import HAState, category
-from hdfsd.wire.methods import Category
-from hdfsd.wire.services import (
+from hdfsd.protocol.wire.methods import Category
+from hdfsd.protocol.wire.services import (
     CLIENT_PROTOCOL,
     DATANODE_PROTOCOL,
     HA_SERVICE_PROTOCOL,

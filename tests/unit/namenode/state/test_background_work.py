@@ -12,7 +12,7 @@ import pytest
 from hdfsd.base.errors import IOFault
 from hdfsd.base.priorities import Scheduler
 from hdfsd.namenode.state.background_work import in_steps, repeat, run_in_steps, values_in_steps
-from hdfsd.sim.ports.world import SimWorld
+from simulator.ports.world import SimWorld
 
 STEPS, STEP_S = 20, 0.008
 

@@ -12,24 +12,24 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.ids import TxId
-from hdfsd.blocks.metasave import MetaSave
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog import ops
-from hdfsd.fsck.corrupt_files import list_corrupt_blocks
-from hdfsd.fsck.tree_walk import TreeWalk
-from hdfsd.image.load import load
-from hdfsd.image.save import ImageHeader, save
-from hdfsd.image.sections import ImageReader
-from hdfsd.image.viewer.inode_paths import InodePaths
-from hdfsd.namespace.apply import apply, free_next
-from hdfsd.namespace.checks import permission
-from hdfsd.namespace.checks.permission import Principal
-from hdfsd.namespace.query import snapshot_diff
-from hdfsd.namespace.query import status as query
-from hdfsd.namespace.state import removal, usage
-from hdfsd.namespace.state.inode import DIRECTORY, ROOT
-from hdfsd.namespace.state.tree import Namespace
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.blocks.summaries.metasave import MetaSave
+from hdfsd.namenode.fsck.corrupt_files import list_corrupt_blocks
+from hdfsd.namenode.fsck.tree_walk import TreeWalk
+from hdfsd.namenode.image.load import load
+from hdfsd.namenode.image.save import ImageHeader, save
+from hdfsd.namenode.image.sections import ImageReader
+from hdfsd.namenode.image.viewer.inode_paths import InodePaths
+from hdfsd.namenode.namespace.apply import apply, free_next
+from hdfsd.namenode.namespace.checks import permission
+from hdfsd.namenode.namespace.checks.permission import Principal
+from hdfsd.namenode.namespace.query import snapshot_diff
+from hdfsd.namenode.namespace.query import status as query
+from hdfsd.namenode.namespace.state import removal, usage
+from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, ROOT
+from hdfsd.namenode.namespace.state.tree import Namespace
 from tests.support.deep_trees import DeepTree, lines_by_step
 from tests.support.fakes.checked_files import CheckedFiles
 from tests.support.steps import counted, finished

@@ -8,10 +8,10 @@ from typing import TypeVar
 
 import pytest
 
-from hdfsd.editlog import ops
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.namespace.apply import apply
 from hdfsd.namenode.state.cache_scan import length_at, scan
-from hdfsd.namespace.apply import apply
-from hdfsd.wire.messages import client_namenode
+from hdfsd.protocol.wire.messages import client_namenode
 from tests.support.sizes import SetSizes
 from tests.unit.namenode.services.test_client_caching import CachingRig
 

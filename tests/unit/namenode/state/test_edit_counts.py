@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hdfsd.base.ids import TxId
-from hdfsd.editlog.ops import MkdirOp, PermissionStatus
+from hdfsd.journal.editlog.ops import MkdirOp, PermissionStatus
 from hdfsd.namenode.state.edit_counts import EditCounts
 from tests.support.fakes.small_namenode import LivingNameNode, on_virtual_time
 

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, InodeId
-from hdfsd.image.load import result_of
+from hdfsd.namenode.image.load import result_of
+from hdfsd.namenode.namespace.state import inode_records
+from hdfsd.namenode.namespace.state.tables.inode import FileLayout, FileRow
 from hdfsd.namenode.state.loaded_blocks import LoadedBlocks
-from hdfsd.namespace.state import inode_records
-from hdfsd.namespace.state.inode import FileLayout, FileRow
 from tests.support.fakes.small_namenode import new_state, settings
 
 BLOCKS = tuple(Block(BlockId(1073741825 + n), 10 + n, GenStamp(1001 + n)) for n in range(5))

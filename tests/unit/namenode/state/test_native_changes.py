@@ -2,10 +2,10 @@ from dataclasses import replace
 
 import pytest
 
-from hdfsd.editlog import ops
-from hdfsd.editlog.fields import write_acl_list
+from hdfsd.journal.editlog import ops
+from hdfsd.journal.editlog.fields import write_acl_list
+from hdfsd.namenode.namespace.state import acl
 from hdfsd.namenode.state import native_changes
-from hdfsd.namespace.state import acl
 from tests.support.fakes.small_namenode import HandlerRig
 
 DEFAULT = tuple(replace(entry, scope=ops.ACL_DEFAULT) for entry in acl.minimal(0o770))

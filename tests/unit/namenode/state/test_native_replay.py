@@ -6,12 +6,12 @@ from zlib import crc32
 
 import pytest
 
+from hdfsd.base.config.sizes import ORDINARY
 from hdfsd.base.errors import CorruptData, HdfsdError, InvariantBroken
 from hdfsd.base.ids import FIRST_BLOCK_ID, NAMENODE_LAYOUT_VERSION, Block
-from hdfsd.config.sizes import ORDINARY
-from hdfsd.editlog import codec, ops
+from hdfsd.journal.editlog import codec, ops
+from hdfsd.namenode.standby.replay import Edits, replay
 from hdfsd.namenode.state.native_replay import replay_run
-from hdfsd.standby.replay import Edits, replay
 from tests.support.fakes.served_namenode import ServedNameNode
 from tests.support.fakes.small_namenode import CLIENT
 from tests.support.fakes.zones import Tree

@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from hdfsd.base import native
-from hdfsd.config.settings.namespace import LeaseSettings, Limits
-from hdfsd.editlog import ops
+from hdfsd.base.config.settings.namespace import LeaseSettings, Limits
+from hdfsd.journal.editlog import ops
 from hdfsd.namenode.state.native_settings import may_use_extension
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.messages import client_namenode as c
 from tests.support.fakes.served_namenode import ServedNameNode, frame_of
 from tests.support.twin_seeds import replay_into
 

@@ -1,7 +1,7 @@
 import pytest
 
 from hdfsd.base import native
-from hdfsd.config.sizes import ORDINARY
+from hdfsd.base.config.sizes import ORDINARY
 from hdfsd.namenode.state.retry_cache import CLIENTS_MAX, KnownCall, RetryCache
 from hdfsd.namenode.state.write_replies import Created
 

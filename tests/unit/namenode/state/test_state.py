@@ -6,18 +6,18 @@ from itertools import pairwise
 
 import pytest
 
+from hdfsd.base.config.sizes import ORDINARY
 from hdfsd.base.errors import IllegalArgument, InvariantBroken, StandbyError
 from hdfsd.base.ids import Block, BlockId, GenStamp, TxId
-from hdfsd.blocks.blockmap import BlockState
-from hdfsd.config.sizes import ORDINARY
-from hdfsd.editlog import ops
-from hdfsd.editlog.ops import EditOp
+from hdfsd.journal.editlog import ops
+from hdfsd.journal.editlog.ops import EditOp
+from hdfsd.namenode.blocks.blockmap import BlockState
+from hdfsd.namenode.namespace.state import inode_records
+from hdfsd.namenode.namespace.state.tables.inode import FileLayout, Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
 from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.namenode.state.write_replies import Created
-from hdfsd.namespace.state import inode_records
-from hdfsd.namespace.state.inode import FileLayout, Permission
-from hdfsd.namespace.state.tree import Namespace
 from tests.support.fakes.small_namenode import CLIENT, FrameLog, HandlerRig, new_state, settings
 from tests.support.sample_ops import OWNER, add_op
 

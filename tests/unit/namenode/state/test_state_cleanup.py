@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Block
-from hdfsd.editlog import ops
-from hdfsd.namespace.state import removal
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.namespace.state import removal
+from hdfsd.protocol.wire.messages import client_namenode as c
 from tests.support.fakes.small_namenode import HandlerRig
 
 OWNER = ops.PermissionStatus("hdfs", "staff", 0o755)

@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.ids import Block, BlockId, GenStamp, TxId
-from hdfsd.editlog import ops
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
-from hdfsd.sim.ports.randomness import SimDice
-from hdfsd.sim.restart_checks import restarted, state_differences
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from simulator.ports.randomness import SimDice
+from simulator.restart_checks import restarted, state_differences
 from tests.support.fakes.small_namenode import HandlerRig
 from tests.support.random_snapshots import OWNER
 

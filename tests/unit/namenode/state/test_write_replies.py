@@ -12,17 +12,17 @@ import pytest
 
 from hdfsd.base.errors import AlreadyBeingCreated, FileNotFound, LeaseExpired, Unsupported
 from hdfsd.base.ids import Block, GenStamp, TxId
-from hdfsd.blocks.blockmap import BlockState
-from hdfsd.editlog import ops
-from hdfsd.editlog.ops import PermissionStatus
-from hdfsd.erasure.layout import Layout
-from hdfsd.erasure.policies import described
+from hdfsd.journal.editlog import ops
+from hdfsd.journal.editlog.ops import PermissionStatus
+from hdfsd.namenode.blocks.blockmap import BlockState
+from hdfsd.namenode.namespace.query import status as query
 from hdfsd.namenode.state.retry_cache import RetryCache
 from hdfsd.namenode.state.write_replies import known_from
-from hdfsd.namespace.query import status as query
-from hdfsd.wire.messages import acl, client_namenode, datanode, xattr
-from hdfsd.wire.messages import erasure_coding as ec
-from hdfsd.wire.services import CLIENT_PROTOCOL, PROTOCOLS, RetryClass
+from hdfsd.protocol.erasure.layout import Layout
+from hdfsd.protocol.erasure.policies import described
+from hdfsd.protocol.wire.messages import acl, client_namenode, datanode, xattr
+from hdfsd.protocol.wire.messages import erasure_coding as ec
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS, RetryClass
 from tests.support.fakes.small_namenode import CLIENT, HandlerRig, block_of, extended
 
 c = client_namenode

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hdfsd.base.ids import TxId
-from hdfsd.editlog.files import finalized_name, image_name, inprogress_name
+from hdfsd.journal.editlog.files import finalized_name, image_name, inprogress_name
 from hdfsd.namenode.storage.directory_differences import (
     Differences,
     edit_differences,

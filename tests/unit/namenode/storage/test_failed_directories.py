@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from hdfsd.sim.ports.file_pages import File
-from hdfsd.storage.mount_points import Mounts
+from hdfsd.base.storage.mount_points import Mounts
+from simulator.ports.file_pages import File
 from tests.support.fakes.single_namenode import SingleNameNode
 from tests.support.waiting import until
 

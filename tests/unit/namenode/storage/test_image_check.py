@@ -8,21 +8,21 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.errors import CorruptData, HdfsdError, StorageError
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, NamespaceInfo, StorageInfo, TxId
-from hdfsd.config.settings.namespace import Limits
-from hdfsd.editlog import ops
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
+from hdfsd.base.ports.forked_writer import SnapshotLost
+from hdfsd.daemons.web.namenode.beans.checkpoint_metrics import CheckpointPages
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
+from hdfsd.journal.editlog import ops
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
+from hdfsd.namenode.namespace.apply import apply
+from hdfsd.namenode.namespace.state.tables.inode import Permission
+from hdfsd.namenode.namespace.state.tree import Namespace
 from hdfsd.namenode.storage.image_check import checker
 from hdfsd.namenode.storage.name_directories import NameStorage, Retention
-from hdfsd.namespace.apply import apply
-from hdfsd.namespace.state.inode import Permission
-from hdfsd.namespace.state.tree import Namespace
-from hdfsd.ports.forked_writer import SnapshotLost
-from hdfsd.web.namenode.checkpoint_metrics import CheckpointPages
 from tests.support.fakes.small_namenode import LivingNameNode, on_virtual_time
 
 INFO = NamespaceInfo(StorageInfo(NAMENODE_LAYOUT_VERSION, 77, 5, "CID-1"), "BP-1")

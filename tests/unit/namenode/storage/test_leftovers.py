@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from hdfsd.namenode.storage.leftovers import remove_leftovers
-from hdfsd.sim.ports.world import SimWorld
+from simulator.ports.world import SimWorld
 from tests.support.fakes.small_namenode import Ports
 
 KEPT = [

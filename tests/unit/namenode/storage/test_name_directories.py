@@ -10,10 +10,10 @@ import pytest
 
 from hdfsd.base.errors import CorruptData, OutcomeUnknown, StorageError
 from hdfsd.base.ids import NamespaceInfo, StorageInfo, TxId
+from hdfsd.base.ports.forked_writer import WrittenFile
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.namenode.storage.image_receiver import Announced
 from hdfsd.namenode.storage.name_directories import NameStorage, Retention
-from hdfsd.ports.forked_writer import WrittenFile
 
 IMAGE_OF_3 = "fsimage_0000000000000000003"
 INFO = NamespaceInfo(StorageInfo(-67, 77, 1234, "CID-x"), "BP-1-127.0.0.1-1234")

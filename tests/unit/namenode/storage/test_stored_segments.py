@@ -10,8 +10,8 @@ import pytest
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import TxId
-from hdfsd.editlog import files, segment
 from hdfsd.io.files.disk import RealDisk
+from hdfsd.journal.editlog import files, segment
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.storage.stored_segments import purge_segments

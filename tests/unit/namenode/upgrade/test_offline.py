@@ -13,29 +13,29 @@ from typing import Any
 
 import pytest
 
+from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.errors import HdfsdError, StorageError
 from hdfsd.base.ids import NamespaceInfo, StorageInfo, TxId
-from hdfsd.blocks.manager import BlockManager
-from hdfsd.config.settings.namenode import NameNodeSettings
-from hdfsd.editlog import codec, files, segment
-from hdfsd.editlog.ops import MkdirOp, PermissionStatus
-from hdfsd.image.save import save
-from hdfsd.image.sections import ImageHeader
 from hdfsd.io.clock import RealClock
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.io.randomness import RealDice
+from hdfsd.journal.editlog import codec, files, segment
+from hdfsd.journal.editlog.ops import MkdirOp, PermissionStatus
+from hdfsd.journal.shared_dir.writer import DirectoryJournal
 from hdfsd.namenode.background.loader import replay_local
+from hdfsd.namenode.blocks.manager import BlockManager
 from hdfsd.namenode.edits.local_edits import LocalEdits
+from hdfsd.namenode.image.save import save
+from hdfsd.namenode.image.sections import ImageHeader
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
 from hdfsd.namenode.storage.name_directories import NameStorage
 from hdfsd.namenode.upgrade.offline import StoppedNameNode, repair_directories
 from hdfsd.namenode.upgrade.pending import PendingUpgrade
 from hdfsd.namenode.upgrade.shared_edits import open_shared_upgrade
-from hdfsd.shared_dir.writer import DirectoryJournal
 from tests.support.fakes.dying_disk import DyingDisk, PowerCut
 from tests.support.fakes.small_namenode import DiskWriter, settings
 from tests.support.whole_steps import load_image
-from tests.unit.shared_dir.test_writer import HereFiles
+from tests.unit.journal.shared_dir.test_writer import HereFiles
 
 POOL = "BP-1-127.0.0.1-1"
 SHARED = "dfs.namenode.shared.edits.dir"

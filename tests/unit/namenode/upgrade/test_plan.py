@@ -6,8 +6,8 @@ import pytest
 
 from hdfsd.base.errors import InconsistentStorage, IOFault
 from hdfsd.base.ids import NamespaceInfo, StorageInfo
+from hdfsd.base.storage.upgrade_states import Directories, Repair
 from hdfsd.namenode.upgrade.plan import Follow, States, check_no_upgrade, repairs, to_roll_back
-from hdfsd.storage.upgrade_states import Directories, Repair
 
 
 def found(valid_current: bool, *present: str) -> Directories:

@@ -17,15 +17,15 @@ from hdfsd.base.errors import (
     SafeModeFault,
     StorageError,
 )
-from hdfsd.editlog import segment
-from hdfsd.editlog.ops import RollingUpgradeFinalizeOp
-from hdfsd.image.load import load
+from hdfsd.base.ports.http import HttpRequest, HttpResponse
+from hdfsd.base.storage.upgrade_states import CURRENT
+from hdfsd.journal.editlog import segment
+from hdfsd.journal.editlog.ops import RollingUpgradeFinalizeOp
+from hdfsd.namenode.image.load import load
 from hdfsd.namenode.state.state import new_namespace
 from hdfsd.namenode.upgrade import rolling_rollback
 from hdfsd.namenode.upgrade.rolling_rollback import MARKER, RollingRollback
-from hdfsd.ports.http import HttpRequest, HttpResponse
-from hdfsd.storage.upgrade_states import CURRENT
-from hdfsd.wire.messages import client_namenode as c
+from hdfsd.protocol.wire.messages import client_namenode as c
 from tests.support.fakes.small_namenode import (
     INFO,
     LivingNameNode,

@@ -1,0 +1,1 @@
+"""Driver. Finds the NameNode that serves a call, also across a failover. Read `proxy` first."""

@@ -1,0 +1,1 @@
+"""Core. Explains past failovers to operators, and forecasts the next. Read `explanation` first."""

@@ -1,0 +1,1 @@
+"""Core. Queues the replicas that DataNodes must delete. Read `deletions` first."""

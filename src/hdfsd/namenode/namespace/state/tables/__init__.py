@@ -1,0 +1,1 @@
+"""Core. Holds the columns and records of which the tree consists. Read `inode` first."""

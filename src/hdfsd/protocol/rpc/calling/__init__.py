@@ -1,0 +1,1 @@
+"""Driver. Implements the client's side of Hadoop RPC. Read `client` first."""

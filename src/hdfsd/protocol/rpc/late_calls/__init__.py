@@ -1,0 +1,1 @@
+"""Core. Recognises calls that have become outdated on their way. Read `repeats` first."""

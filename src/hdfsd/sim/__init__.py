@@ -1,2 +1,0 @@
-"""Driver. Runs the production drivers on virtual time, with faults that a seed decides. Read
-`cluster_seeds` first for one whole run, then `checkers` for what must hold."""

@@ -1,0 +1,1 @@
+"""Adapter. Implements `hdfsd balancer`, `mover` and `sps`. Read `balancer` first."""

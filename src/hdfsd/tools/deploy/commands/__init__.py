@@ -1,0 +1,1 @@
+"""Adapter. Implements `hdfsd init`, `prepare` and `await-mounts`. Read `init` first."""

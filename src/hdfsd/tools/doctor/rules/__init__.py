@@ -1,0 +1,1 @@
+"""Core. Turns the facts about a cluster into findings. Read `namenode_rules` first."""

@@ -1,0 +1,2 @@
+"""Adapter. Implements `hdfsd journal`, which inspects a quorum and changes its members. Read
+`command` first."""
