@@ -26,7 +26,7 @@ Interface = Mapping[str, set[str]]
 
 COMMANDS = (
     *("namenode", "journalnode", "datanode", "zkfc", "haadmin", "dfsadmin", "dfs", "getconf"),
-    *("lsSnapshottableDir", "lsSnapshot", "snapshotDiff", "journal", "oev", "cluster", "sim"),
+    *("lsSnapshottableDir", "lsSnapshot", "snapshotDiff", "journal", "oev", "cluster"),
     *("version", "secondarynamenode", "httpfs", "fs", "fsck", "groups", "storagepolicies"),
     *("debug", "jmxget", "daemonlog", "cacheadmin", "doctor", "oiv", "classpath", "envvars"),
     *("completion", "kms", "init", "prepare", "fetchdt", "kerbname", "key", "ec", "crypto"),
