@@ -10,7 +10,6 @@ from collections.abc import Iterator
 
 from hdfsd.namenode.image import saved_snapshots
 from hdfsd.namenode.namespace.state import removal
-from hdfsd.namenode.namespace.state import snapshot_history as history
 from hdfsd.namenode.namespace.state.tables.inode import FILE, ROOT
 from hdfsd.namenode.namespace.state.tree import Namespace
 from hdfsd.namenode.state.state import NameNodeState
@@ -38,4 +37,15 @@ def _visible_rows(ns: Namespace) -> Iterator[int]:
     yield from ns.subtree(ROOT)
     for directory, record in ns.snapshots.snapshottable():
         for snapshot in record.snapshots:
-            yield from (copy for _, copy in history.tree_at(ns, directory, snapshot.snapshot_id))
+            yield from (copy for _, copy in tree_at(ns, directory, snapshot.snapshot_id))
+
+
+def tree_at(ns: Namespace, row: int, snapshot_id: int) -> Iterator[tuple[int, int]]:
+    """Yields (row, snapshot copy) for the row and everything below it, in a snapshot that contains
+    it."""
+    stack = [row]
+    while stack:
+        row = stack.pop()
+        copy = ns.snapshots.version_at(row, snapshot_id)
+        yield row, copy
+        stack.extend(ns.children.rows.get(copy) or ())

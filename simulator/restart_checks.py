@@ -17,10 +17,10 @@ from hdfsd.namenode.image import saved_snapshots
 from hdfsd.namenode.image.load import load
 from hdfsd.namenode.namespace.checks import cache_pools
 from hdfsd.namenode.namespace.state import attributes, inode_records, usage
-from hdfsd.namenode.namespace.state import snapshot_history as history
 from hdfsd.namenode.namespace.state.tables.inode import DIRECTORY, FILE, ROOT, FileRow, Permission
 from hdfsd.namenode.namespace.state.tree import Namespace
 from hdfsd.namenode.state.state import NameNodeState
+from simulator.deletion_checks import tree_at
 from simulator.drawn_sizes import draw_limits
 
 Facts = Iterator[tuple[str, object]]
@@ -106,7 +106,7 @@ def _snapshots(ns: Namespace) -> Facts:
         path = ns.path_of_row(directory)
         yield f"the list of snapshots of {path}", record.snapshots
         for snapshot in record.snapshots:
-            for _, copy in history.tree_at(ns, directory, snapshot.snapshot_id):
+            for _, copy in tree_at(ns, directory, snapshot.snapshot_id):
                 what = f"inode {ns.ids[copy]} in the snapshot {snapshot.name} of {path}"
                 children = [ns.ids[child] for child in ns.children.rows.get(copy, ())]
                 yield what, (_inode(ns, copy), children)

@@ -6,6 +6,7 @@ import pytest
 
 from hdfsd.failover import calls
 from hdfsd.namenode.services import ha
+from hdfsd.protocol.transfer import probes
 from simulator.worlds.dns_seeds import run_seed
 from tests.sim.bug_search import FindBug
 from tests.sim.planted import Plant
@@ -15,10 +16,11 @@ pytestmark = pytest.mark.sim
 
 
 def count_the_look_up_as_silence(patch: pytest.MonkeyPatch) -> None:
-    async def at_once(_: object) -> bool:
+    async def at_once(*_: object) -> bool:
         return True
 
     patch.setattr(calls, "is_confirmed", at_once)
+    patch.setattr(probes, "look_up", at_once)
 
 
 def obey_requests_for_other_hosts(patch: pytest.MonkeyPatch) -> None:

@@ -503,3 +503,12 @@ def one_error() -> Iterator[None]:
     except BaseExceptionGroup as failures:
         cause = cause_of(failures)
         raise cause from cause.__cause__
+
+
+_NO_PROCESS = ("connection refused", "connection reset", "closed the connection")
+"""The errors that a running machine causes at the port of a process that has ended or is ending."""
+
+
+def is_from_running_machine(error: str) -> bool:
+    """Returns whether the error of a connection is an answer of the other machine's kernel."""
+    return any(text in error.lower() for text in _NO_PROCESS)

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Collection
 from dataclasses import dataclass
 from enum import Enum
 from typing import Any, Protocol, runtime_checkable
 
-from hdfsd.base.errors import ConnectFailed, IOFault, ServiceFailed
+from hdfsd.base.errors import IOFault, ServiceFailed
 from hdfsd.base.ids import Address, StorageInfo
 from hdfsd.base.ports.network import Network
 from hdfsd.base.ports.randomness import Dice
@@ -16,6 +15,7 @@ from hdfsd.failover.policy import ServiceState
 from hdfsd.journal.rules.members import MISSES_JOURNALS, namespace_of, storage_in
 from hdfsd.protocol.rpc.calling.client import RpcClient
 from hdfsd.protocol.rpc.intended_host import meant_for, wrong_address
+from hdfsd.protocol.transfer.probes import connected_within
 from hdfsd.protocol.wire.attachments import details_in
 from hdfsd.protocol.wire.integers import uint32
 from hdfsd.protocol.wire.messages import Message, generic_refresh, ha_service, zkfc
@@ -25,10 +25,6 @@ from hdfsd.protocol.wire.services import (
     ZKFC_PROTOCOL,
 )
 from hdfsd.protocol.wire.status_texts import IN_SAFE_MODE
-
-CONNECT_CHECKS = 8
-"""How often `reach` checks the connection before it gives up. A process that is short of processor
-time takes longer for these checks, so it does not give up too early."""
 
 
 class RequestSource(Enum):
@@ -118,16 +114,7 @@ async def reach(service: Connectable, limit_ms: int, deadline_ms: int) -> None:
     """Connects. Raises ConnectFailed if that takes longer than `limit_ms`, not counting time in
     which this process gets no processor time or waits for the name service (F10)."""
     await is_confirmed(service)
-    connecting = asyncio.ensure_future(service.connect(deadline_ms=max(limit_ms, deadline_ms)))
-    try:
-        for _ in range(CONNECT_CHECKS):
-            done, _ = await asyncio.wait({connecting}, timeout=limit_ms / 1000 / CONNECT_CHECKS)
-            if done:
-                return connecting.result()
-        raise ConnectFailed(f"no connection in {limit_ms} ms: its machine is down or unreachable")
-    finally:
-        connecting.cancel()
-        await asyncio.gather(connecting, return_exceptions=True)
+    await connected_within(service.connect(deadline_ms=max(limit_ms, deadline_ms)), limit_ms)
 
 
 class ExtensionClient(Protocol):

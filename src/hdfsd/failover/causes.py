@@ -8,13 +8,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from hdfsd.base.errors import is_from_running_machine
 from hdfsd.failover.health import HealthState, Observation
 
 DEAD = "was dead (killed, crashed or stopped)"
 OWN_BREADCRUMB = "this NameNode was active before"
 """The detail of the election's step that finds the local NameNode in the breadcrumb."""
-_NO_PROCESS = ("connection refused", "connection reset", "closed the connection")
-"""The errors that a running machine causes at the port of a process that has ended or is ending."""
 NO_MACHINE = "its machine does not answer"
 NO_JOURNALS = "it is cut off from the journals"
 _NO_MACHINE = (NO_MACHINE, "no connection in", "no route to host", "network is unreachable")
@@ -42,7 +41,7 @@ def cause_of(namenode: str, refusal: str | None, controller: FormerController) -
     the error of the request to become standby, or None if the NameNode carried it out."""
     if controller.is_mute:
         return f"{namenode} stopped answering ({controller.reason})"
-    if _mentions(refusal or "", _NO_PROCESS) or _saw_the_process_end(controller):
+    if is_from_running_machine(refusal or "") or _saw_the_process_end(controller):
         return dead_process(namenode)
     if controller.health == HealthState.SERVICE_UNHEALTHY.value:
         return f"{namenode} was unhealthy ({controller.reason})"
@@ -50,14 +49,9 @@ def cause_of(namenode: str, refusal: str | None, controller: FormerController) -
         return f"{namenode} could not reach the JournalNodes"
     if _mentions(refusal or "", _NO_MACHINE):
         return f"the machine of {namenode} was down or unreachable"
-    if _mentions(controller.error, _NO_PROCESS):
+    if is_from_running_machine(controller.error):
         return f"the process of the failover controller of {namenode} {DEAD}"
     return ""
-
-
-def is_from_running_machine(error: str) -> bool:
-    """Returns whether the error of a connection is an answer of the other machine's kernel."""
-    return _mentions(error, _NO_PROCESS)
 
 
 def _saw_the_process_end(controller: FormerController) -> bool:

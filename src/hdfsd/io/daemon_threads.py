@@ -21,7 +21,9 @@ async def in_daemon_thread(work: Callable[[], T]) -> T:
     return await asyncio.wrap_future(begin_in_daemon_thread(work))
 
 
-def begin_in_daemon_thread(work: Callable[[], T]) -> concurrent.futures.Future[T]:
+def begin_in_daemon_thread(
+    work: Callable[[], T], name: str = "hdfsd blocking call"
+) -> concurrent.futures.Future[T]:
     """Works like `in_daemon_thread` for callers without an event loop."""
     result: concurrent.futures.Future[T] = concurrent.futures.Future()
 
@@ -32,5 +34,5 @@ def begin_in_daemon_thread(work: Callable[[], T]) -> concurrent.futures.Future[T
             except Exception as error:  # noqa: BLE001 - the waiting caller gets every error
                 result.set_exception(error)
 
-    start_thread("hdfsd blocking call", run)
+    start_thread(name, run)
     return result

@@ -6,12 +6,14 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from dataclasses import dataclass, field
 from typing import Protocol
 
+from hdfsd.base.errors import CorruptData, PeerError
 from hdfsd.base.ids import Address
 from hdfsd.base.ports.disk import ReadFile
 from hdfsd.base.ports.network import Listener
 
 TOKEN_HEADER = "X-Hadoop-Delegation-Token"
 """The header of a delegation token. A request that has it is sent without a Kerberos ticket."""
+PAGE_BYTES_MAX = 1 << 22
 
 
 def first_values(parameters: Iterable[tuple[str, str]]) -> dict[str, str]:
@@ -188,3 +190,22 @@ class HttpClient(Protocol):
         ...
 
     async def close(self) -> None: ...
+
+
+async def read_page(
+    http: HttpClient, url: str, timeout_ms: int, bytes_max: int = PAGE_BYTES_MAX
+) -> bytes:
+    """Reads a short page. Raises LinkError, PeerError if the page is refused, and CorruptData if it
+    is too long."""
+    reply = await http.request("GET", url, connect_ms=timeout_ms, read_ms=timeout_ms)
+    data = bytearray()
+    try:
+        async for chunk in reply.chunks():
+            data += chunk
+            if len(data) > bytes_max:
+                raise CorruptData(url, bytes_max, "the page is longer than its limit")
+    finally:
+        await reply.close()
+    if reply.status != 200:
+        raise PeerError(f"{url}: {reply.status} {reply.reason}")
+    return bytes(data)

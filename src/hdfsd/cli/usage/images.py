@@ -12,10 +12,10 @@ from stat import S_ISREG
 
 from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import HdfsdError
-from hdfsd.base.ports.http import HttpClient
+from hdfsd.base.ports.http import HttpClient, read_page
 from hdfsd.cli.dfsadmin.fetch_image import download
 from hdfsd.cli.inspect.oiv_files import opened_image
-from hdfsd.daemons.web.metrics.jmx_client import read_bean, read_page
+from hdfsd.daemons.web.metrics.jmx_client import read_bean
 from hdfsd.namenode.image.usage.inode_table import Progress
 from hdfsd.namenode.image.usage.report import Row
 from hdfsd.namenode.image.usage.totals import Usage

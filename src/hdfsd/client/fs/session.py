@@ -20,6 +20,7 @@ from hdfsd.client.fs.os_errors import os_error
 from hdfsd.client.fs.paused_reads import PausedReads
 from hdfsd.client.fs.runners import ThreadRunner
 from hdfsd.client.fs.wrappers import close_wrappers
+from hdfsd.protocol.transfer.threads import AnyThread, start_thread
 
 log = logging.getLogger(__name__)
 
@@ -63,7 +64,7 @@ class Session:
         self.pid = os.getpid()
         self.uploads: set[Upload] = set()
         self._heartbeat_s = settings.data.heartbeat_ms / 1000
-        self._renewers: list[threading.Thread] = []
+        self._renewers: list[AnyThread] = []
         self._starting = threading.RLock()
         self._closed = threading.Event()
 
@@ -89,8 +90,8 @@ class Session:
             if not self._renewers:
                 # DataNodes need heartbeats even while a renewal of the lease waits for a failover.
                 self._renewers = [
-                    _started(self._send_heartbeats, "hdfsd heartbeats"),
-                    _started(self._renew_lease, "hdfsd lease"),
+                    start_thread("hdfsd heartbeats", self._send_heartbeats),
+                    start_thread("hdfsd lease", self._renew_lease),
                 ]
         return upload
 
@@ -142,7 +143,7 @@ class Session:
                 log.warning("a file that the program left open could not be closed: %s", error)
 
         try:
-            closing = _started(logged, "hdfsd close")
+            closing = start_thread("hdfsd close", logged)
         except RuntimeError:
             # Some versions of Python start no threads while the process exits.
             logged()
@@ -214,9 +215,3 @@ class Upload:
     def _end(self) -> None:
         self.session.uploads.discard(self)
         self.writer.disconnect()
-
-
-def _started(work: Callable[[], None], name: str) -> threading.Thread:
-    thread = threading.Thread(target=work, name=name, daemon=True)
-    thread.start()
-    return thread

@@ -22,13 +22,19 @@ from typing import Any
 from hdfsd.base.config.nameservices import NameNodeAddresses
 from hdfsd.base.config.protection.hidden_values import without_arguments
 from hdfsd.base.config.settings.failover import FailoverSettings
-from hdfsd.base.errors import HdfsdError, NotBuilt, OtherCluster, RemoteFault, WrongHost
+from hdfsd.base.errors import (
+    HdfsdError,
+    NotBuilt,
+    OtherCluster,
+    RemoteFault,
+    WrongHost,
+    is_from_running_machine,
+)
 from hdfsd.base.ids import Address
 from hdfsd.base.ports.clock import Clock
 from hdfsd.base.ports.shell import Shell, ShellResult
 from hdfsd.base.ports.ssh import Ssh, SshSession, SshTarget
 from hdfsd.failover.calls import Clients, RequestSource, is_confirmed, reach
-from hdfsd.failover.causes import is_from_running_machine
 from hdfsd.failover.fence.fence_methods import (
     METHODS_KEY,
     FenceMethod,

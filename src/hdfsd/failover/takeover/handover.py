@@ -19,7 +19,7 @@ from hdfsd.base.ports.clock import Clock
 from hdfsd.failover.calls import Clients
 from hdfsd.failover.elector import ElectionState
 from hdfsd.failover.takeover import loss_rule
-from hdfsd.failover.takeover.probe import first_answer
+from hdfsd.failover.takeover.attempts import first_answer
 from hdfsd.failover.takeover.watch import HolderWatch
 from hdfsd.failover.timeline import Timeline
 from hdfsd.protocol.wire.extension_ids import HAND_OVER

@@ -19,13 +19,14 @@ from hdfsd.base.ports.clock import Clock
 from hdfsd.base.ports.coordination import SeizableLock
 from hdfsd.base.ports.network import Network
 from hdfsd.failover.causes import NO_JOURNALS, NO_MACHINE
+from hdfsd.failover.takeover.attempts import first_answer, survey_path
 from hdfsd.failover.takeover.cut_rule import CutSuspicion
 from hdfsd.failover.takeover.loss_rule import SURVEY_ATTEMPTS, PathSurvey
-from hdfsd.failover.takeover.probe import Answer, first_answer, probe, survey_path
 from hdfsd.failover.takeover.questions import NameNodeQuestions
 from hdfsd.failover.takeover.rule import SUSPICIOUS, Suspicion, Testimony
 from hdfsd.journal.quorum.channels import JournalChannels
 from hdfsd.journal.quorum.writer_silence import ask_silence
+from hdfsd.protocol.transfer.probes import Answer, probe
 
 log = logging.getLogger(__name__)
 

@@ -22,11 +22,11 @@ from kazoo.retry import KazooRetry
 from hdfsd.base.errors import ConnectFailed, HdfsdError, OutcomeUnknown, StorageError
 from hdfsd.base.ports.coordination import SessionState
 from hdfsd.base.ports.znode_acl import Credential, missing_right
+from hdfsd.io.daemon_threads import begin_in_daemon_thread
 from hdfsd.io.zookeeper.connection import ConnectionHandler, ResolvingConnection, shuffled
 from hdfsd.io.zookeeper.format import CONNECTION_LOST, CONSEQUENCES
 from hdfsd.io.zookeeper.sasl import SaslConnection, ZooKeeperLogin
 from hdfsd.protocol.security.zookeeper_login import JAAS_PROPERTY
-from hdfsd.protocol.transfer.threads import start_thread
 
 log = logging.getLogger(__name__)
 
@@ -243,7 +243,7 @@ def in_thread(work: Callable[[], None]) -> asyncio.Future[None]:
     loop = asyncio.get_running_loop()
     future: asyncio.Future[None] = loop.create_future()
 
-    def settle(error: Exception | None) -> None:
+    def settle(error: BaseException | None) -> None:
         if future.done():
             return
         if error is None:
@@ -251,13 +251,7 @@ def in_thread(work: Callable[[], None]) -> asyncio.Future[None]:
         else:
             future.set_exception(error)
 
-    def run() -> None:
-        error: Exception | None = None
-        try:
-            work()
-        except Exception as caught:  # noqa: BLE001 - raised where the future is awaited
-            error = caught
-        call_in_loop(loop, settle, error)
-
-    start_thread("zookeeper", run)
+    # `asyncio.wrap_future` would fail in the thread if the loop has been closed meanwhile.
+    result = begin_in_daemon_thread(work, "zookeeper")
+    result.add_done_callback(lambda done: call_in_loop(loop, settle, done.exception()))
     return future

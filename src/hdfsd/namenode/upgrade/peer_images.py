@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from hdfsd.base.config.web_addresses import url_of
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import Address
-from hdfsd.base.ports.http import HttpClient
+from hdfsd.base.ports.http import HttpClient, read_page
 
 log = logging.getLogger(__name__)
 
@@ -35,16 +35,8 @@ async def any_has_rollback_image(http: HttpClient, peers: Sequence[Address]) -> 
 
 async def _has_rollback_image(http: HttpClient, peer: Address) -> bool | None:
     """Returns None without an answer, as from a NameNode that is still loading its image."""
-    url, page = url_of(peer) + PAGE, bytearray()
     try:
-        reply = await http.request("GET", url, connect_ms=TIMEOUT_MS, read_ms=TIMEOUT_MS)
-        try:
-            async for chunk in reply.chunks():
-                page += chunk
-                if len(page) > PAGE_BYTES_MAX:
-                    return None
-        finally:
-            await reply.close()
+        page = await read_page(http, url_of(peer) + PAGE, TIMEOUT_MS, PAGE_BYTES_MAX)
         status = json.loads(page)["beans"][0]["RollingUpgradeStatus"]
         return status is not None and bool(status["createdRollbackImages"])
     except (HdfsdError, LookupError, TypeError, ValueError) as error:

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import errno
-import threading
 from collections.abc import Callable
 from concurrent.futures import Future
 from typing import TypeVar
+
+from hdfsd.io.daemon_threads import begin_in_daemon_thread
 
 T = TypeVar("T")
 
@@ -18,16 +19,7 @@ def within(limit_s: float, work: Callable[[], T]) -> T:
 
 
 def started(work: Callable[[], T]) -> Future[T]:
-    outcome: Future[T] = Future()
-
-    def run() -> None:
-        try:
-            outcome.set_result(work())
-        except Exception as error:  # noqa: BLE001 - the waiting thread raises it
-            outcome.set_exception(error)
-
-    threading.Thread(target=run, name="hdfsd transfer", daemon=True).start()
-    return outcome
+    return begin_in_daemon_thread(work, "hdfsd transfer")
 
 
 def result_within(limit_s: float, outcome: Future[T]) -> T:

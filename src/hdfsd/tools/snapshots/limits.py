@@ -11,9 +11,8 @@ from hdfsd.base.config.configuration import Configuration, SetProperty
 from hdfsd.base.config.nameservices import NameNodeAddresses, namenodes
 from hdfsd.base.config.web_addresses import url_of
 from hdfsd.base.errors import ConfigError, HdfsdError
-from hdfsd.base.ports.http import HttpClient
+from hdfsd.base.ports.http import HttpClient, read_page
 from hdfsd.base.texts import XmlError, parse_xml
-from hdfsd.daemons.web.metrics.jmx_client import read_page
 from hdfsd.io.http.server_and_client import http_client_of
 from hdfsd.tools.copying.places import Place
 from hdfsd.tools.snapshots.capacity import DIRECTORY_KEY, FILE_SYSTEM_KEY, ORDERED_KEY, Limits

@@ -7,13 +7,11 @@ from typing import Any
 from urllib.parse import quote
 
 from hdfsd.base.errors import CorruptData, PeerError
-from hdfsd.base.ports.http import HttpClient
+from hdfsd.base.ports.http import HttpClient, read_page
 
 STATUS_BEAN = "Hadoop:service=NameNode,name=NameNodeStatus"
 TRANSACTIONS = "Hadoop:service=NameNode,name=NameNodeInfo::JournalTransactionInfo"
 FAILOVER_BEAN = "hdfsd:service=NameNode,name=Failover"
-PAGE_BYTES_MAX = 1 << 22
-HTTP_OK = 200
 
 
 async def read_beans(
@@ -22,22 +20,6 @@ async def read_beans(
     """Reads the beans whose names match a pattern such as `Hadoop:service=NameNode,*`. Raises
     LinkError, PeerError if the page is refused, and CorruptData if it is invalid."""
     return await _read(http, f"{base_url}/jmx?qry={quote(pattern, safe='')}", timeout_ms)
-
-
-async def read_page(http: HttpClient, url: str, timeout_ms: int) -> bytes:
-    """Reads any short page. Raises the same errors as `read_beans`."""
-    reply = await http.request("GET", url, connect_ms=timeout_ms, read_ms=timeout_ms)
-    data = bytearray()
-    try:
-        async for chunk in reply.chunks():
-            data += chunk
-            if len(data) > PAGE_BYTES_MAX:
-                raise CorruptData(url, PAGE_BYTES_MAX, "the page is longer than its limit")
-    finally:
-        await reply.close()
-    if reply.status != HTTP_OK:
-        raise PeerError(f"{url}: {reply.status} {reply.reason}")
-    return bytes(data)
 
 
 async def _read(http: HttpClient, url: str, timeout_ms: int) -> list[dict[str, Any]]:

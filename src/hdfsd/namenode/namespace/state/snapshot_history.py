@@ -8,9 +8,8 @@ freed row by row, in any order and between other changes (`release_version`; S1,
 
 from __future__ import annotations
 
-from array import array
 from bisect import bisect_left
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from itertools import pairwise
 from typing import cast
 
@@ -99,25 +98,6 @@ def _at_or_below(ns: Namespace, directory: int, rows: Collection[int]) -> list[i
     else:
         found = filter(ns.is_current, filter(ns.search_for((directory,)).covers, rows))
     return sorted(found, key=ns.ids.__getitem__)
-
-
-def tree_at(
-    ns: Namespace, row: int, snapshot_id: int, is_new: Callable[[int], bool] | None = None
-) -> Iterator[tuple[int, int]]:
-    """Yields (row, snapshot copy) for the row and everything below it, in a snapshot that contains
-    it.
-
-    `is_new` is called once for each directory with children. If it returns False, they are left
-    out.
-    """
-    stack = array("i", [row])
-    while stack:
-        row = stack.pop()
-        copy = ns.snapshots.version_at(row, snapshot_id)
-        yield row, copy
-        children = ns.children.rows.get(copy)
-        if children is not None and (is_new is None or is_new(row)):
-            stack.extend(children)
 
 
 def replication(ns: Namespace, row: int) -> int:

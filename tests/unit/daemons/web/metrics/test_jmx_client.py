@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import ConnectFailed, CorruptData
+from hdfsd.base.ports.http import PAGE_BYTES_MAX
 from hdfsd.daemons.web.metrics.jmx_client import (
     FAILOVER_BEAN,
-    PAGE_BYTES_MAX,
     STATUS_BEAN,
     read_bean,
     read_last_txid,

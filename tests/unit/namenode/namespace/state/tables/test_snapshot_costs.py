@@ -20,7 +20,7 @@ from hdfsd.namenode.namespace.checks.permission import Principal
 from hdfsd.namenode.namespace.checks.zones import XATTR_RAW, Zone, current_zones
 from hdfsd.namenode.namespace.query.status import file_status, listing
 from hdfsd.namenode.namespace.state.containing_snapshots import is_in_snapshot
-from hdfsd.namenode.namespace.state.snapshot_history import tree_at
+from simulator.deletion_checks import tree_at
 from tests.support.deep_trees import lines_of
 from tests.support.random_snapshots import Walk
 from tests.support.snapshot_tree import Tree
