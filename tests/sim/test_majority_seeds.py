@@ -7,7 +7,7 @@ import pytest
 from hdfsd.base.deadlines import TICK_MS
 from hdfsd.journal.node.journal import HostedJournal
 from hdfsd.journal.quorum import channel, reader, takeover_machine
-from hdfsd.journal.quorum.channels import Repeatable
+from hdfsd.journal.quorum.channel_parts.requests import Repeatable
 from hdfsd.journal.quorum.writer import QuorumWriter
 from hdfsd.protocol.rpc.calling.client import ClientLimits
 from simulator.worlds.majority_seeds import run_seed

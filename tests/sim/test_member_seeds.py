@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from hdfsd.journal.node.acceptor import Acceptor
-from hdfsd.journal.quorum.channels import KnownMembers
+from hdfsd.journal.quorum.channel_parts.node_set import KnownMembers
 from hdfsd.journal.quorum.member_change import _Change
 from hdfsd.journal.quorum.member_record import MemberRecord
 from simulator.worlds.member_seeds import run_seed
@@ -50,9 +50,9 @@ def trust_the_site_file(patch: pytest.MonkeyPatch) -> None:
 
 def write_without_storing_the_record(patch: pytest.MonkeyPatch) -> None:
     async def take_over(self: MemberRecord, epoch: Any) -> None:
-        found = self._channels.membership.in_epoch(epoch)
+        found = self._channels.nodes.membership.in_epoch(epoch)
         self.current = found.ended() if found.is_joint else found
-        self._channels.use(self.current)
+        self._channels.nodes.use(self.current)
 
     patch.setattr(MemberRecord, "take_over", take_over)
     patch.setattr(MemberRecord, "remind", lambda self: None)

@@ -10,7 +10,7 @@ import pytest
 
 from hdfsd.base.config.nameservices import JournalAddress
 from hdfsd.journal.node.acceptor import Acceptor
-from hdfsd.journal.quorum.channels import JournalChannels
+from hdfsd.journal.quorum.channel_parts.twins import Twins
 from hdfsd.journal.rules import seats
 from simulator.journals import Journals
 from simulator.worlds.name_seeds import NamedJournals, run_seed
@@ -68,8 +68,8 @@ def forget_the_size(patch: pytest.MonkeyPatch) -> None:
 
 def count_each_address(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(seats, "_distinct", list)
-    patch.setattr(JournalChannels, "_check_twin", lambda *_: None)
-    patch.setattr(JournalChannels, "_twin_in", lambda *_: None)
+    patch.setattr(Twins, "check", lambda *_: None)
+    patch.setattr(Twins, "earlier_voter", lambda *_: None)
 
 
 @pytest.mark.parametrize(

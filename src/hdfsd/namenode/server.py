@@ -19,7 +19,8 @@ from hdfsd.base.ports.journal import Journal
 from hdfsd.base.ports.network import Listener
 from hdfsd.base.ports.process import ProcessPorts
 from hdfsd.base.storage.name_version import in_current_layout
-from hdfsd.journal.quorum.channels import LAST_RECORDS_MS, KnownMembers
+from hdfsd.journal.quorum.channel_parts.node_set import KnownMembers
+from hdfsd.journal.quorum.channels import LAST_RECORDS_MS
 from hdfsd.namenode.background.file_keys import KeySource, MakeProvider
 from hdfsd.namenode.background.loader import load_in_steps, load_with_settings, replay_local
 from hdfsd.namenode.background.monitors import Monitors

@@ -269,7 +269,9 @@ class HolderWatch:
 
     async def survey(self, *others: Address) -> list[PathSurvey]:
         """Measures the paths to `others` and to the JournalNodes, in that order."""
-        return await self._survey((*others, *self._journals.membership.voters), SURVEY_ATTEMPTS)
+        return await self._survey(
+            (*others, *self._journals.nodes.membership.voters), SURVEY_ATTEMPTS
+        )
 
     async def _survey(self, targets: Sequence[Address], count: int) -> list[PathSurvey]:
         limit_ms = min(self._suspicion.attempt_ms, SURVEY_LIMIT_MS_MAX)

@@ -26,7 +26,7 @@ from hdfsd.journal.history.restore_point import RESTORED_EPOCH
 from hdfsd.journal.node.maintenance import AdoptStorage
 from hdfsd.journal.node.state import JournalState, Place, Segment
 from hdfsd.journal.rules import voters
-from hdfsd.journal.rules.members import Membership, newest
+from hdfsd.journal.rules.members import Membership, cluster_of, newest
 
 RETRY_MS = 10_000
 """The pause after a round that was incomplete."""
@@ -177,7 +177,7 @@ def adoption(
             f"{address}: {who}" for address, who in peers.items() if address not in known
         )
         return Adoption(None, f"{needed} formatted peers must answer, {len(known)} did ({errors})")
-    clusters = {address: _cluster_of(who.storage) for address, who in known.items()}
+    clusters = {address: cluster_of(who.storage) for address, who in known.items()}
     usual = mode(clusters.values())
     strangers = {a: known.pop(a).storage for a, cluster in clusters.items() if cluster != usual}
     first = next(iter(known.values())).storage
@@ -202,10 +202,6 @@ def adoption(
         place, promised = Place(record, str(own[0])), max(promised, Epoch(record.epoch))
     adopt = AdoptStorage(first, promised, until if until > 0 else None, place)
     return Adoption(adopt, f"{_names(list(known))} agree on {first.colon_form()}")
-
-
-def _cluster_of(storage: StorageInfo) -> tuple[int, str, int]:
-    return storage.namespace_id, storage.cluster_id, storage.ctime_ms
 
 
 def still_missing(

@@ -34,19 +34,21 @@ async def read_manifests(
         sinceTxId=since_txid, inProgressOk=in_progress_ok
     )
     timeout_ms = channels.settings.select_streams_ms
-    replies = channels.read_all("getEditLogManifest", request, timeout_ms)
-    votes = await channels.collect_majority(replies, timeout_ms)
+    replies = channels.requests.read_all("getEditLogManifest", request, timeout_ms)
+    votes = await channels.counter.collect_majority(replies, timeout_ms)
     votes.require(f"getEditLogManifest({since_txid})", timeout_ms)
     count_max = channels.settings.sizes.manifest_segments if first_only else None
     if in_progress_ok:
         # One copy proves a finalized segment; the others are read if that copy is damaged.
         oldest = _segments(votes.answers, count_max) if first_only else {}
-        sources = durable_edits.chain(since_txid, oldest, channels.copies_needed)
+        sources = durable_edits.chain(since_txid, oldest, channels.nodes.copies_needed)
         # Another answer can't lengthen an unfinished segment on whose end a majority agrees.
         lists = [answer.manifest.logs for answer in votes.answers.values()]
         is_agreed = bool(lists[0]) and all(one == lists[0] for one in lists)
         proven = is_agreed or (bool(sources) and sources[0].segment.finalized)
-        await channels.collect_more(votes, replies, SILENT_MS if proven else LAST_ANSWERS_MS)
+        await channels.counter.collect_more(
+            votes, replies, SILENT_MS if proven else LAST_ANSWERS_MS
+        )
     channels.note_read(votes)
     return _segments(votes.answers, count_max)
 
@@ -56,11 +58,11 @@ async def read_all_manifests(
 ) -> tuple[Mapping[NodeId, Sequence[RemoteSegment]], Mapping[str, str]]:
     """Returns the manifest of every journal that answers, and the errors of the others. A journal
     that is not formatted has no segments."""
-    await channels.find_seats()
+    await channels.seats.find()
     request = qjournal.GetEditLogManifestRequestProto(sinceTxId=1, inProgressOk=True)
     timeout_ms = channels.settings.select_streams_ms
-    replies = channels.read_all("getEditLogManifest", request, timeout_ms)
-    votes = await channels.collect(replies, timeout_ms)
+    replies = channels.requests.read_all("getEditLogManifest", request, timeout_ms)
+    votes = await channels.counter.collect(replies, timeout_ms)
     found = _segments(votes.answers_of_all_eras, None)
     for journal, reply in replies.items():
         if reply.done() and isinstance(reply.exception(), JournalNotFormatted):
@@ -73,7 +75,7 @@ async def newest_txid(channels: JournalChannels) -> TxId:
     """Returns the last durable transaction, or 0 if the journal is empty. Raises QuorumLost."""
     # The oldest transactions may have been purged, but the remaining segments show the end.
     manifests = await read_manifests(channels, TxId(1), in_progress_ok=True)
-    return durable_edits.newest_txid(manifests, channels.copies_needed)
+    return durable_edits.newest_txid(manifests, channels.nodes.copies_needed)
 
 
 async def highest_txid(channels: JournalChannels) -> TxId:

@@ -35,7 +35,8 @@ from hdfsd.base.errors import (
 from hdfsd.base.ids import Address, TxId
 from hdfsd.journal.contact.tally import Tally
 from hdfsd.journal.quorum import member_plan
-from hdfsd.journal.quorum.channels import Repeatable, Replies
+from hdfsd.journal.quorum.channel import ignore_failure
+from hdfsd.journal.quorum.channel_parts.requests import Repeatable, Replies
 from hdfsd.journal.quorum.member_plan import Span, Surveyed
 from hdfsd.journal.quorum.writer import QuorumWriter
 from hdfsd.journal.rules.members import Membership, NodeStatus, attach
@@ -82,7 +83,7 @@ class MemberChanges:
             raise IOFault("another change is running: wait for it, or run `hdfsd journal undo`")
         self._change = _Change(writer, roll)
         self._running = asyncio.ensure_future(self._change.run(command, nodes))
-        self._running.add_done_callback(lambda done: done.cancelled() or done.exception())
+        self._running.add_done_callback(ignore_failure)
         return await asyncio.shield(self._running)
 
 
@@ -135,11 +136,11 @@ class _Change:
             is_own = members.current.target and (command == "resume" or members.current != before)
             advice = _UNFINISHED if is_own and not self.is_stopped else ""
             raise IOFault(f"{getattr(error, 'message', error)}{advice}") from error
-        await self._channels.collect(members.farewells, LEAVING_MS)
+        await self._channels.counter.collect(members.farewells, LEAVING_MS)
         return members.current
 
     async def _begin(self, command: str, nodes: Sequence[Address]) -> None:
-        if self._channels.has_seats:
+        if self._channels.nodes.has_seats:
             member_plan.check_named(self._record)
         if command != "resume":
             self._record = self._record.begun(member_plan.target_of(self._record, command, nodes))
@@ -153,10 +154,10 @@ class _Change:
         for node in self._record.joining:
             request = qjournal.NewEpochRequestProto(nsInfo=namespace, epoch=self._record.epoch)
             details = {"name": str(node), "process": found[node].status.process}
-            attach(self._channels.for_journal(request), self._record, details)
+            attach(self._channels.requests.for_journal(request), self._record, details)
             try:
                 await self._unless_stopped(
-                    self._channels.channel_to(node).read(
+                    self._channels.nodes.channel_to(node).read(
                         "joinJournal", request, self._channels.settings.operations_ms
                     )
                 )
@@ -167,8 +168,8 @@ class _Change:
         """Asks both sets. All of the target set and a majority of the members must answer."""
         channels, record = self._channels, self._record
         timeout_ms = channels.settings.journal_state_ms
-        request = channels.for_journal(qjournal.IsFormattedRequestProto())
-        asked = [channels.channel_to(node) for node in record.members + record.joining]
+        request = channels.requests.for_journal(qjournal.IsFormattedRequestProto())
+        asked = [channels.nodes.channel_to(node) for node in record.members + record.joining]
         joining_ms = min(timeout_ms, max(JOINING_MS, timeout_ms // JOINING_DIVISOR))
         limits_ms = dict.fromkeys(record.joining if is_first else (), joining_ms)
         replies = Repeatable(
@@ -190,9 +191,9 @@ class _Change:
             history = member_plan.history(record, found_in(votes), self._storage)
             return has_failed or history is not None
 
-        votes = await channels.collect(replies, timeout_ms, until=is_enough)
+        votes = await channels.counter.collect(replies, timeout_ms, until=is_enough)
         if is_first:
-            await channels.collect_more(votes, replies, LEAVING_MS)
+            await channels.counter.collect_more(votes, replies, LEAVING_MS)
         for name, why in votes.failures.items():
             error = replies[name].exception()
             if isinstance(error, OtherCluster) and name in map(str, record.target):
@@ -251,7 +252,9 @@ class _Change:
         target set now has everything (M5)."""
         if span[0] != copied_txid + 1:
             return False
-        by_node = {self._channels.by_journal[name].address: f for name, f in finalized.items()}
+        by_node = {
+            self._channels.nodes.by_journal[name].address: f for name, f in finalized.items()
+        }
         sources = [node for node, f in by_node.items() if f.done() and not f.exception()]
 
         async def complete(node: Address) -> None:
@@ -274,7 +277,7 @@ class _Change:
 
     async def _fetch(self, node: Address, span: Span, sources: Sequence[Address]) -> None:
         channels, reason = self._channels, "no source is known"
-        channel = channels.channel_to(node)
+        channel = channels.nodes.channel_to(node)
         request = qjournal.AcceptRecoveryRequestProto(
             stateToAccept={"startTxId": span[0], "endTxId": span[1], "isInProgress": False},
             reqInfo={
@@ -283,7 +286,7 @@ class _Change:
                 "ipcSerialNumber": 0,
             },
         )
-        for source in map(channels.channel_to, sources):
+        for source in map(channels.nodes.channel_to, sources):
             if source.http_url is not None:
                 request.fromURL = source.segment_url(span[0], self._storage, in_progress_ok=False)
                 try:

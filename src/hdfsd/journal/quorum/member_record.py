@@ -20,8 +20,9 @@ from typing import Any
 
 from hdfsd.base.errors import NoSuchMethod
 from hdfsd.base.ids import Epoch
-from hdfsd.journal.quorum.channel import JournalChannel
-from hdfsd.journal.quorum.channels import JournalChannels, Repeatable
+from hdfsd.journal.quorum.channel import JournalChannel, ignore_failure
+from hdfsd.journal.quorum.channel_parts.requests import Repeatable
+from hdfsd.journal.quorum.channels import JournalChannels
 from hdfsd.journal.rules.members import Membership, attach
 from hdfsd.protocol.wire.messages import qjournal
 
@@ -33,7 +34,7 @@ class MemberRecord:
 
     def __init__(self, channels: JournalChannels) -> None:
         self._channels = channels
-        self.current = channels.membership
+        self.current = channels.nodes.membership
         self.is_settled = True
         """Whether `current` is known to be on a quorum."""
         self.farewells: dict[Any, asyncio.Future[Any]] = {}
@@ -42,7 +43,7 @@ class MemberRecord:
 
     async def take_over(self, epoch: Epoch) -> None:
         """Stores the record that the takeover has found, and finishes a joint change."""
-        self.current = self._channels.membership.in_epoch(epoch)
+        self.current = self._channels.nodes.membership.in_epoch(epoch)
         if self.current.version:
             await self.store(self.current)
         if self.current.is_joint:
@@ -58,20 +59,22 @@ class MemberRecord:
         assert self.is_settled, "the previous record is not on a quorum"
         channels, former = self._channels, self.current
         self.current, self.is_settled = record, False
-        channels.use(record)
-        replies = Repeatable(channels.by_journal, self._send)
-        await channels.wait_for_majority("storeMembership", replies, channels.settings.write_ms)
+        channels.nodes.use(record)
+        replies = Repeatable(channels.nodes.by_journal, self._send)
+        await channels.counter.wait_for_majority(
+            "storeMembership", replies, channels.settings.write_ms
+        )
         self.is_settled = True
         channels.known.note(record)
         log.info("the JournalNodes are %s (version %d)", record.describe(), record.version)
         if not record.target:
             left = [node for node in former.members + former.joining if node not in record.members]
-            self.farewells = {node: self._send(channels.channel_to(node)) for node in left}
+            self.farewells = {node: self._send(channels.nodes.channel_to(node)) for node in left}
 
     def remind(self) -> None:
         """Sends the record to the members that have missed it."""
         if self.current.version:
-            for channel in self._channels.by_journal.values():
+            for channel in self._channels.nodes.by_journal.values():
                 if self._informed.get(channel) is not self.current:
                     self._send(channel)
 
@@ -92,5 +95,5 @@ class MemberRecord:
             self._informed[channel] = record
 
         task = asyncio.ensure_future(stored())
-        task.add_done_callback(lambda done: done.cancelled() or done.exception())
+        task.add_done_callback(ignore_failure)
         return task

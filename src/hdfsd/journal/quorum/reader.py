@@ -27,7 +27,8 @@ from hdfsd.journal.contact.tally import Tally, VoteResult
 from hdfsd.journal.editlog.frames import Run
 from hdfsd.journal.editlog.segment import HEADER_BYTES, read_header
 from hdfsd.journal.history.lineage import UNKNOWN
-from hdfsd.journal.quorum.channels import JournalChannels, is_decided
+from hdfsd.journal.quorum.channel_parts.reply_counter import is_decided
+from hdfsd.journal.quorum.channels import JournalChannels
 from hdfsd.journal.quorum.fetch import ComparedStreams, SegmentStream
 from hdfsd.journal.quorum.manifests import LAST_ANSWERS_MS, SILENT_MS, newest_txid, read_manifests
 from hdfsd.journal.rules import durable_edits
@@ -71,7 +72,7 @@ class QuorumReader:
         manifests = await channels.following(
             lambda: read_manifests(channels, since_txid, in_progress_ok)
         )
-        sources = durable_edits.chain(since_txid, manifests, channels.copies_needed)
+        sources = durable_edits.chain(since_txid, manifests, channels.nodes.copies_needed)
         return [
             SegmentInfo(s.segment.first_txid, s.segment.last_txid, not s.segment.finalized)
             for s in sources
@@ -96,7 +97,7 @@ class QuorumReader:
         await self._close_stream()
         if (known := await self._from_following(since_txid, max_txns)) is not None:
             return known
-        is_joint = self._channels.membership.is_joint
+        is_joint = self._channels.nodes.membership.is_joint
         chunk = None if is_joint else await self._from_memory(since_txid, max_txns)
         return await self._from_segments(since_txid, max_txns) if chunk is None else chunk
 
@@ -121,7 +122,7 @@ class QuorumReader:
     async def _from_following(self, since_txid: TxId, max_txns: int) -> EditsChunk | None:
         """Reads the next segment from the journal that has served the previous one. Returns None
         if a new manifest is needed, which also shows which journals still answer."""
-        if self._following and self._server in self._channels.by_journal:
+        if self._following and self._server in self._channels.nodes.by_journal:
             source = self._following.popleft()
             if source.segment.first_txid == since_txid and self._server in source.journals:
                 with suppress(QuorumLost):
@@ -136,20 +137,20 @@ class QuorumReader:
         """Reads the journals' caches with getJournaledEdits. Returns None if no majority can answer
         or the copies differ."""
         channels = self._channels
-        timeout_ms, majority = channels.settings.select_streams_ms, channels.majority
+        timeout_ms, majority = channels.settings.select_streams_ms, channels.nodes.majority
         max_txns = min(
             max_txns, max(1, channels.settings.sizes.tailed_reply_bytes // self._txn_bytes)
         )
         request = qjournal.GetJournaledEditsRequestProto(sinceTxId=since_txid, maxTxns=max_txns)
-        replies = channels.read_all("getJournaledEdits", request, timeout_ms)
-        votes = await channels.collect(
+        replies = channels.requests.read_all("getJournaledEdits", request, timeout_ms)
+        votes = await channels.counter.collect(
             replies,
             timeout_ms,
             majority,
             until=lambda votes: len(votes.answers) + len(votes.failures) >= majority,
         )
         if votes.verdict is VoteResult.PENDING:
-            await channels.collect_more(votes, replies, SILENT_MS, until=is_decided)
+            await channels.counter.collect_more(votes, replies, SILENT_MS, until=is_decided)
         if votes.verdict is not VoteResult.WON:
             log.debug(
                 "no majority has txid %s in its cache: %s", since_txid, votes.reasons("no answer")
@@ -159,7 +160,7 @@ class QuorumReader:
         if tail.more_possible and not votes.complete:
             asks_again = tail.run is None and not is_repeated
             wait_ms = SILENT_MS if asks_again else LAST_ANSWERS_MS
-            await channels.collect_more(votes, replies, wait_ms)
+            await channels.counter.collect_more(votes, replies, wait_ms)
             if asks_again and not votes.complete:
                 # The silent journal may be down. One that has answered was probably still syncing
                 # the newest batch, and can confirm it by now.
@@ -208,7 +209,7 @@ class QuorumReader:
     async def _from_manifests(
         self, manifests: Mapping[NodeId, Sequence[RemoteSegment]], since_txid: TxId, max_txns: int
     ) -> EditsChunk:
-        majority = self._channels.copies_needed
+        majority = self._channels.nodes.copies_needed
         sources = durable_edits.chain(since_txid, manifests, majority)
         if not sources:
             newest = durable_edits.newest_txid(manifests, majority)
@@ -218,7 +219,9 @@ class QuorumReader:
                     " whose image is that old needs `hdfsd namenode -bootstrapStandby`"
                 )
                 firsts = (s.first_txid for some in manifests.values() for s in some if s.finalized)
-                absent = tuple(one for one in self._channels.by_journal if one not in manifests)
+                absent = tuple(
+                    one for one in self._channels.nodes.by_journal if one not in manifests
+                )
                 raise EditsGone("the journal", held, min(firsts, default=None), absent)
             return EditsChunk(since_txid, 0, b"", NAMENODE_LAYOUT_VERSION)
         recent = self._channels.settings.sizes.recent_segments
@@ -258,7 +261,9 @@ class QuorumReader:
         if self.lineage.splits(source.segment.first_txid, source.segment.last_txid):
             # A recovery has ended this segment earlier, so these copies have discarded edits (Q9).
             return EditsChunk(since_txid, 0, b"", NAMENODE_LAYOUT_VERSION)
-        copies = self._copies = ComparedStreams(self._channels.copies_needed, READ_AHEAD_BYTES)
+        copies = self._copies = ComparedStreams(
+            self._channels.nodes.copies_needed, READ_AHEAD_BYTES
+        )
         for journal in source.journals:
             try:
                 copies.streams.append(await self._open_stream(journal, source.segment))
@@ -271,7 +276,7 @@ class QuorumReader:
 
     async def _open_stream(self, journal: NodeId, segment: RemoteSegment) -> SegmentStream:
         channels = self._channels
-        url = channels.channel_to(Address.parse(journal)).segment_url(
+        url = channels.nodes.channel_to(Address.parse(journal)).segment_url(
             segment.first_txid, channels.namespace.storage, in_progress_ok=not segment.finalized
         )
         stream = SegmentStream(url, segment.first_txid, segment.last_txid)

@@ -26,6 +26,7 @@ from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Epoch, NamespaceInfo, TxId
 from hdfsd.base.ports.journal import JournalHealth
 from hdfsd.journal.editlog.frames import offset_of
 from hdfsd.journal.history.lineage import UNKNOWN, Lineage
+from hdfsd.journal.quorum.channel import ignore_failure
 from hdfsd.journal.quorum.reconnection import Reconnection, WrittenLog
 from hdfsd.journal.quorum.takeover_machine import STALL_MS
 from hdfsd.journal.quorum.writer import QuorumWriter
@@ -228,7 +229,7 @@ class ReconnectingWriter:
         if self._recovering is None:
             self._reconnection.on_loss(self._writer.epoch, begun_s)
             self._recovering = asyncio.ensure_future(self._take_over_again(lost))
-            self._recovering.add_done_callback(_ignore_failure)
+            self._recovering.add_done_callback(ignore_failure)
         return self._recovering
 
     async def _take_over_again(self, lost: QuorumLost) -> None:
@@ -325,9 +326,3 @@ def _finish(batch: _Batch, error: BaseException | None) -> None:
         batch.done.set_result(None)
     else:
         batch.done.set_exception(error)
-
-
-def _ignore_failure(task: asyncio.Task[None]) -> None:
-    # Each caller gets the error from its own await, but there may be no caller.
-    if not task.cancelled():
-        task.exception()

@@ -17,7 +17,8 @@ from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import NodeId
 from hdfsd.journal.contact.tally import Progress, Tally
 from hdfsd.journal.quorum.channel import JournalChannel
-from hdfsd.journal.quorum.channels import JournalChannels, Replies
+from hdfsd.journal.quorum.channel_parts.requests import Replies
+from hdfsd.journal.quorum.channels import JournalChannels
 from hdfsd.journal.rules.failures import Refused, Stalled, failure_of
 
 RETRY_S = 0.1
@@ -46,7 +47,7 @@ class StallWatch:
         """Returns the replies of a quorum. Raises QuorumLost, which may be Stalled."""
         watch = asyncio.ensure_future(self.until_stalled(lambda: _outcomes(replies), timeout_ms))
         try:
-            votes = await self.channels.collect_majority(
+            votes = await self.channels.counter.collect_majority(
                 replies,
                 timeout_ms,
                 what=self.what,
@@ -72,7 +73,7 @@ class StallWatch:
         alive_until_ms: dict[NodeId, int] = {}
         probes = [
             asyncio.ensure_future(self._probe(channel, answer_ms, alive_until_ms))
-            for channel in channels.by_journal.values()
+            for channel in channels.nodes.by_journal.values()
         ]
         try:
             await asyncio.sleep(answer_ms / 1000)
@@ -81,9 +82,12 @@ class StallWatch:
                 progress = Progress(
                     *outcomes(), {j for j, ms in alive_until_ms.items() if ms > now_ms}
                 )
-                usable, is_quorum = self.usable_in_new_epoch(progress), channels.voters.is_quorum
+                usable, is_quorum = (
+                    self.usable_in_new_epoch(progress),
+                    channels.nodes.voters.is_quorum,
+                )
                 if is_quorum(usable) and not is_quorum(progress.served):
-                    waiting = (j for j in channels.by_journal if j not in progress.served)
+                    waiting = (j for j in channels.nodes.by_journal if j not in progress.served)
                     return Stalled(self.what, {j: _reason(j, progress) for j in waiting})
                 await asyncio.sleep(RETRY_S)
         finally:
@@ -97,8 +101,8 @@ class StallWatch:
         channels = self.channels
         while True:
             try:
-                await channels.journal_state(
-                    channels.successor_of(channel), channels.settings.journal_state_ms
+                await channels.requests.journal_state(
+                    channels.seats.successor_of(channel), channels.settings.journal_state_ms
                 )
             except HdfsdError:
                 alive_until_ms.pop(channel.journal, None)

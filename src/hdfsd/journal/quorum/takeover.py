@@ -15,7 +15,8 @@ from hdfsd.journal.history import eras
 from hdfsd.journal.history.lineage import TOKEN_LIMIT
 from hdfsd.journal.history.restore_point import RESTORED_EPOCH, not_restored
 from hdfsd.journal.quorum.channel import BuildRequest
-from hdfsd.journal.quorum.channels import JournalChannels, Replies
+from hdfsd.journal.quorum.channel_parts.requests import Replies
+from hdfsd.journal.quorum.channels import JournalChannels
 from hdfsd.journal.quorum.former_writer import former_writer
 from hdfsd.journal.quorum.manifests import LAST_ANSWERS_MS, newest_txid, read_all_manifests
 from hdfsd.journal.quorum.member_record import MemberRecord
@@ -89,17 +90,19 @@ class TakeoverDriver:
 
     async def _ask(self) -> None:
         if self._machine.own_epoch is None:
-            self._channels.leave_epoch()
+            self._channels.nodes.leave_epoch()
         promised = await self._channels.following(self.read_promises)
-        self._machine.on_states(promised, Epoch(self._channels.membership.epoch))
+        self._machine.on_states(promised, Epoch(self._channels.nodes.membership.epoch))
 
     async def read_promises(self) -> Mapping[NodeId, Epoch]:
         what, channels, machine = "getJournalState", self._channels, self._machine
         timeout_ms = (
             max(self._left_ms(), 1) if machine.own_epoch else self._settings.journal_state_ms
         )
-        replies = channels.read_all(what, qjournal.GetJournalStateRequestProto(), timeout_ms)
-        votes = await channels.collect_majority(replies, timeout_ms, what=what)
+        replies = channels.requests.read_all(
+            what, qjournal.GetJournalStateRequestProto(), timeout_ms
+        )
+        votes = await channels.counter.collect_majority(replies, timeout_ms, what=what)
         heard = {j: Epoch(one.lastPromisedEpoch) for j, one in votes.answers_of_all_eras.items()}
         is_lost = votes.verdict is not VoteResult.WON and machine.own_epoch is None
         if is_lost and MOVED_EPOCH in heard.values() and votes.is_quorum(heard):
@@ -110,7 +113,7 @@ class TakeoverDriver:
         await self._hear_witnesses(votes, replies)
         if machine.attempt > 1:
             # The last attempt may have stalled because a slower journal has a higher promise.
-            await channels.collect_more(votes, replies, LAST_ANSWERS_MS)
+            await channels.counter.collect_more(votes, replies, LAST_ANSWERS_MS)
         return {j: Epoch(state.lastPromisedEpoch) for j, state in votes.require(what).items()}
 
     def _left_ms(self) -> int:
@@ -139,24 +142,28 @@ class TakeoverDriver:
 
     async def _store_members(self) -> None:
         await self._members.take_over(self._machine.epoch)
-        self._machine.on_members_stored(self._channels.voters)
+        self._machine.on_members_stored(self._channels.nodes.voters)
 
     # The recovery
 
     async def _prepare(self) -> None:
         channels, machine, first = self._channels, self._machine, self._machine.first_txid
         what, timeout_ms = f"prepareRecovery({first})", self._settings.prepare_recovery_ms
-        replies = channels.request_all(
+        replies = channels.requests.request_all(
             "prepareRecovery",
             lambda info: qjournal.PrepareRecoveryRequestProto(reqInfo=info, segmentTxId=first),
             timeout_ms,
         )
-        votes = await channels.collect_majority(replies, timeout_ms, what=what)
+        votes = await channels.counter.collect_majority(replies, timeout_ms, what=what)
         if votes.verdict is VoteResult.WON:
             await self._hear_witnesses(votes, replies)
             stall_ms = min(machine.stall_ms, timeout_ms)
-            await channels.collect_more(votes, replies, stall_ms, machine.can_avoid_bad_sources)
-            await channels.collect_more(votes, replies, timeout_ms - stall_ms, machine.can_choose)
+            await channels.counter.collect_more(
+                votes, replies, stall_ms, machine.can_avoid_bad_sources
+            )
+            await channels.counter.collect_more(
+                votes, replies, timeout_ms - stall_ms, machine.can_choose
+            )
         for copy in (copies := copies_in(votes)):
             log.info("%s: %s", what, copy.describe())
         for journal, doubt in doubts_about(copies).items():
@@ -182,10 +189,10 @@ class TakeoverDriver:
     async def _notify(self) -> None:
         finished, notify, settings = (
             self._machine.finished,
-            self._channels.notify_others,
+            self._channels.requests.notify_others,
             self._settings,
         )
-        if finished != self._channels.voters.all:
+        if finished != self._channels.nodes.voters.all:
             notify(
                 finished, "acceptRecovery", await self._acceptance(), settings.accept_recovery_ms
             )
@@ -197,17 +204,19 @@ class TakeoverDriver:
 
     async def _confirm(self) -> None:
         channels, timeout_ms = self._channels, self._settings.prepare_recovery_ms
-        await channels.wait_for_majority("heartbeat", channels.heartbeats(timeout_ms), timeout_ms)
+        await channels.counter.wait_for_majority(
+            "heartbeat", channels.requests.heartbeats(timeout_ms), timeout_ms
+        )
         self._machine.on_done()
 
     async def _acceptance(self) -> BuildRequest:
         channels, decision = self._channels, self._machine.decision
         assert decision.source is not None
         assert decision.segment is not None
-        source, copy = channels.by_journal[decision.source], decision.segment
+        source, copy = channels.nodes.by_journal[decision.source], decision.segment
         if source.http_url is None:
             try:
-                await channels.journal_state(
+                await channels.requests.journal_state(
                     source, min(self._settings.journal_state_ms, self._machine.stall_ms)
                 )
             except (RemoteFault, LinkError) as error:
@@ -237,7 +246,9 @@ class TakeoverDriver:
 
     async def _spread(self, method: str, build: BuildRequest, timeout_ms: int) -> None:
         what = f"{method}({self._machine.first_txid}-{self._machine.last_txid})"
-        await self._quorum(what, self._channels.request_all(method, build, timeout_ms), timeout_ms)
+        await self._quorum(
+            what, self._channels.requests.request_all(method, build, timeout_ms), timeout_ms
+        )
 
     async def _quorum(self, what: str, replies: Replies, timeout_ms: int) -> Tally[Any]:
         machine = self._machine
@@ -249,7 +260,7 @@ class TakeoverDriver:
         )
 
     async def _hear_witnesses(self, votes: Tally[Any], replies: Replies) -> None:
-        restarted = {j for j, one in self._channels.by_journal.items() if one.may_be_outdated}
+        restarted = {j for j, one in self._channels.nodes.by_journal.items() if one.may_be_outdated}
         if self._machine.needs_witnesses(votes, restarted):
             awaited = replies.keys() - self._silent_witnesses
             wait_ms = min(WITNESS_MS, self._settings.write_ms // 4)
@@ -263,7 +274,7 @@ class TakeoverDriver:
         self, votes: Tally[Any], replies: Replies, awaited: Set[NodeId], wait_ms: int
     ) -> None:
         # With `replies` itself instead of a plain copy, failed journals would be asked again.
-        await self._channels.collect_more(
+        await self._channels.counter.collect_more(
             votes, dict(replies), wait_ms, until=lambda votes: all(map(votes.has_result, awaited))
         )
 
@@ -280,17 +291,19 @@ async def continue_epochs(channels: JournalChannels, epoch: Epoch) -> None:
     """Makes freshly formatted journals promise the last epoch of the journal that they replace. New
     epochs are then higher than those of any JournalNode that has missed the move (Q11)."""
     replies, timeout_ms = _send_proposal(channels, epoch), channels.settings.new_epoch_ms
-    await channels.wait_for_majority(f"newEpoch({epoch})", replies, timeout_ms)
+    await channels.counter.wait_for_majority(f"newEpoch({epoch})", replies, timeout_ms)
 
 
 async def _begin_era(channels: JournalChannels, promised: Epoch, *, is_rewritten: bool) -> Epoch:
     skipped = channels.dice.below(eras.SKIPPED_ERAS_MAX) if is_rewritten else 0
     epoch, timeout_ms = eras.first_epoch(promised, skipped), channels.settings.new_epoch_ms
     request = _proposal(channels, epoch)
-    attach(request, channels.membership, {eras.ERA: eras.era_at(promised)})
+    attach(request, channels.nodes.membership, {eras.ERA: eras.era_at(promised)})
     # A journal that misses this request must be replaced, so the slow ones are awaited too.
-    votes = await channels.collect(channels.read_all("newEpoch", request, timeout_ms), timeout_ms)
-    if not channels.voters.is_quorum(votes.answers):
+    votes = await channels.counter.collect(
+        channels.requests.read_all("newEpoch", request, timeout_ms), timeout_ms
+    )
+    if not channels.nodes.voters.is_quorum(votes.answers):
         raise QuorumLost(f"newEpoch({epoch})", votes.reasons(f"no answer in {timeout_ms} ms"))
     return epoch
 
@@ -314,7 +327,9 @@ async def mark_moved(channels: JournalChannels) -> None:
     """Proposes the highest epoch, so that no writer can get a later one until the journal is
     formatted."""
     replies, timeout_ms = _send_proposal(channels, MOVED_EPOCH), channels.settings.new_epoch_ms
-    promises = await channels.wait_for_majority(f"newEpoch({MOVED_EPOCH})", replies, timeout_ms)
+    promises = await channels.counter.wait_for_majority(
+        f"newEpoch({MOVED_EPOCH})", replies, timeout_ms
+    )
     channels.former_writer = former_writer(promises.values(), channels.clock.now_ms())
 
 
@@ -332,6 +347,10 @@ def _proposal(channels: JournalChannels, epoch: Epoch) -> qjournal.NewEpochReque
 
 
 def _send_proposal(channels: JournalChannels, epoch: Epoch) -> Replies:
-    request = attach(channels.for_journal(_proposal(channels, epoch)), channels.membership)
-    channels.begin_epoch(epoch)
-    return channels.request_all("newEpoch", lambda _: request, channels.settings.new_epoch_ms)
+    request = attach(
+        channels.requests.for_journal(_proposal(channels, epoch)), channels.nodes.membership
+    )
+    channels.nodes.begin_epoch(epoch)
+    return channels.requests.request_all(
+        "newEpoch", lambda _: request, channels.settings.new_epoch_ms
+    )

@@ -41,7 +41,7 @@ class QuorumUpgrade:
 
     async def pre_upgrade(self) -> None:
         await self._locate()
-        if self._channels.membership.target:
+        if self._channels.nodes.membership.target:
             raise IOFault(
                 "A change of the JournalNodes is unfinished: start the NameNodes without -upgrade,"
                 " and run `hdfsd journal resume` or `hdfsd journal undo`"
@@ -103,7 +103,9 @@ class QuorumUpgrade:
         """Returns the reply of every JournalNode."""
         await self._locate()
         channels, timeout_ms = self._channels, self._channels.settings.operations_ms
-        votes = await channels.collect(channels.read_all(method, request, timeout_ms), timeout_ms)
+        votes = await channels.counter.collect(
+            channels.requests.read_all(method, request, timeout_ms), timeout_ms
+        )
         reasons = votes.reasons(f"no answer in {timeout_ms} ms")
         if reasons:
             raise IOFault(f"{failure}. {_listed(reasons)}")

@@ -14,9 +14,9 @@ LAG_MS_MAX = 2_000
 async def unusable_journals(channels: JournalChannels, *, writes: bool) -> dict[str, str]:
     """Returns why each JournalNode can't be used, or "" if it can. For a NameNode that `writes`,
     it must also take part in the open segment."""
-    asked = dict(channels.by_journal)
-    replies = channels.read_all("isFormatted", qjournal.IsFormattedRequestProto(), CALL_MS)
-    votes = await channels.collect(replies, ANSWER_MS)
+    asked = dict(channels.nodes.by_journal)
+    replies = channels.requests.read_all("isFormatted", qjournal.IsFormattedRequestProto(), CALL_MS)
+    votes = await channels.counter.collect(replies, ANSWER_MS)
     reasons = dict.fromkeys(map(str, asked), "")
     for journal, channel in asked.items():
         oldest_ms = channel.oldest_ms

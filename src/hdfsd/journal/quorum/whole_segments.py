@@ -42,7 +42,7 @@ async def fetch_copies(
     fetched."""
     copies, failures = [], []
     for journal in journals:
-        url = channels.by_journal[journal].segment_url(
+        url = channels.nodes.by_journal[journal].segment_url(
             first_txid, channels.namespace.storage, in_progress_ok=False
         )
         try:

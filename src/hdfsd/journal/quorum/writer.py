@@ -24,7 +24,8 @@ from hdfsd.journal.contact.tally import Progress
 from hdfsd.journal.history.lineage import UNKNOWN
 from hdfsd.journal.quorum import takeover
 from hdfsd.journal.quorum.channel import EncodedBatch, JournalChannel
-from hdfsd.journal.quorum.channels import JournalChannels, Repeatable, Replies
+from hdfsd.journal.quorum.channel_parts.requests import Repeatable, Replies
+from hdfsd.journal.quorum.channels import JournalChannels
 from hdfsd.journal.quorum.member_record import MemberRecord
 from hdfsd.journal.quorum.rejoin import RejoinBackoff
 from hdfsd.journal.quorum.stalls import RETRY_S, Outcomes, StallWatch
@@ -49,7 +50,7 @@ class QuorumWriter:
 
     def __init__(self, channels: JournalChannels) -> None:
         self._channels = channels
-        self._journals = tuple(channels.by_journal.values())
+        self._journals = tuple(channels.nodes.by_journal.values())
         self.members = MemberRecord(channels)
         self.may_switch: Callable[[tuple[TxId, TxId], Replies], Awaitable[bool]] | None = None
         """During a change of the JournalNodes, this function decides whether the next segment goes
@@ -120,7 +121,7 @@ class QuorumWriter:
 
     def _use_members(self, last: TxId) -> None:
         """Directs the next segment to the current members."""
-        self._journals = tuple(self._channels.by_journal.values())
+        self._journals = tuple(self._channels.nodes.by_journal.values())
         for channel in self._journals:
             channel.on_change = self._changed
             channel.committed_txid = last if last else INVALID_TXID
@@ -143,8 +144,8 @@ class QuorumWriter:
             await self._or_lose(self.members.switch())
             self._use_members(self._state.committed)
         self._check_not_lost()
-        if self.members.is_settled and self._channels.take_new_seats():
-            self.members.current = self._channels.membership.in_epoch(self.epoch)
+        if self.members.is_settled and self._channels.nodes.take_new_seats():
+            self.members.current = self._channels.nodes.membership.in_epoch(self.epoch)
             self._use_members(self._state.committed)
 
     async def _or_lose(self, storing: Awaitable[None]) -> None:
@@ -165,7 +166,7 @@ class QuorumWriter:
         self._channels.lineage = self._channels.lineage.begun_at(first_txid)
         timeout_ms = self._channels.settings.start_segment_ms
         replies = Repeatable(
-            self._channels.by_journal,
+            self._channels.nodes.by_journal,
             lambda channel: channel.start_segment(first_txid, layout_version, timeout_ms),
         )
         await self._require_majority(f"startLogSegment({first_txid})", replies, timeout_ms)
@@ -194,7 +195,9 @@ class QuorumWriter:
     async def confirm(self) -> None:
         self._check_not_lost()
         timeout_ms = self._channels.settings.write_ms
-        await self._require_majority("heartbeat", self._channels.heartbeats(timeout_ms), timeout_ms)
+        await self._require_majority(
+            "heartbeat", self._channels.requests.heartbeats(timeout_ms), timeout_ms
+        )
 
     async def finalize_segment(self, first_txid: TxId, last_txid: TxId) -> None:
         self._check_not_lost()
@@ -211,7 +214,7 @@ class QuorumWriter:
 
     async def purge(self, min_txid: TxId) -> None:
         self._check_not_lost()
-        replies = self._channels.request_all(
+        replies = self._channels.requests.request_all(
             "purgeLogs",
             lambda info: qjournal.PurgeLogsRequestProto(reqInfo=info, minTxIdToKeep=min_txid),
             self._channels.settings.operations_ms,
@@ -247,7 +250,9 @@ class QuorumWriter:
         only a majority, and discardSegments bypasses the queues. A request that arrived after it
         would give a slow journal the discarded segment or the old committed txid again."""
         timeout_ms = self._channels.settings.operations_ms
-        votes = await self._channels.collect(self._channels.heartbeats(timeout_ms), timeout_ms)
+        votes = await self._channels.counter.collect(
+            self._channels.requests.heartbeats(timeout_ms), timeout_ms
+        )
         if not votes.complete:
             reasons = votes.reasons(f"no answer in {timeout_ms} ms")
             raise QuorumLost("discardSegments needs all JournalNodes", reasons)
@@ -279,10 +284,10 @@ class QuorumWriter:
             raise IOFault(f"{failure}. {reasons}")
 
     async def _ask_all(self, method: str, request: Any) -> tally.Tally[Any]:
-        await self._channels.find_seats()
+        await self._channels.seats.find()
         timeout_ms = self._channels.settings.operations_ms
-        replies = self._channels.read_all(method, request, timeout_ms)
-        return await self._channels.collect(replies, timeout_ms)
+        replies = self._channels.requests.read_all(method, request, timeout_ms)
+        return await self._channels.counter.collect(replies, timeout_ms)
 
     def health(self) -> Sequence[JournalHealth]:
         now_ms, committed = self._channels.clock.now_ms(), self._state.committed
@@ -348,8 +353,8 @@ class QuorumWriter:
         """Returns 0 if the journal is back, and otherwise the time until the next attempt."""
         channels = self._channels
         try:
-            state = await channels.journal_state(
-                channels.successor_of(channel), channels.settings.write_ms
+            state = await channels.requests.journal_state(
+                channels.seats.successor_of(channel), channels.settings.write_ms
             )
         except LinkError as error:
             return REFUSED_S if isinstance(error, OtherCluster) else RETRY_S
@@ -361,7 +366,7 @@ class QuorumWriter:
         if state.lastPromisedEpoch > self.epoch:
             return REFUSED_S
         in_sync = [one.journal for one in self._journals if not one.needs_segment.is_set()]
-        if not channels.voters.is_quorum(in_sync):
+        if not channels.nodes.voters.is_quorum(in_sync):
             return 0  # The next write needs this journal.
         wait_ms = self._rejoin_backoff.wait_ms(channel.journal, channels.clock.now_ms())
         return min(wait_ms / 1000, RETRY_S)
@@ -408,7 +413,9 @@ class QuorumWriter:
         if newest is None or self._lost is not None:
             return
         unable = {c.journal for c in journals if c.out_of_sync and c.acked_txid < newest.last_txid}
-        if unable and not self._channels.voters.is_quorum(self._channels.voters.all - unable):
+        if unable and not self._channels.nodes.voters.is_quorum(
+            self._channels.nodes.voters.all - unable
+        ):
             self._lose(QuorumLost(f"write of txns up to {newest.last_txid}", self._reasons()))
 
     def _reasons(self) -> Mapping[str, str]:

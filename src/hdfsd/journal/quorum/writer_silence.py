@@ -30,17 +30,19 @@ async def ask_silence(
     remaining JournalNodes get LAST_ANSWERS_MS. With None, all JournalNodes are awaited."""
 
     def quorum_ms(votes: Tally[Any]) -> int | None:
-        return channels.voters.reached(_reported(votes))
+        return channels.nodes.voters.reached(_reported(votes))
 
     def suffices(votes: Tally[Any]) -> bool:
         found_ms = quorum_ms(votes)
         return needed_ms is not None and found_ms is not None and found_ms >= needed_ms
 
     async def ask() -> tuple[Mapping[str, int], int | None]:
-        replies = channels.read_all("isFormatted", qjournal.IsFormattedRequestProto(), CALL_MS)
-        votes = await channels.collect_majority(replies, timeout_ms)
+        replies = channels.requests.read_all(
+            "isFormatted", qjournal.IsFormattedRequestProto(), CALL_MS
+        )
+        votes = await channels.counter.collect_majority(replies, timeout_ms)
         more_ms = timeout_ms if needed_ms is None else LAST_ANSWERS_MS
-        await channels.collect_more(votes, replies, more_ms, suffices)
+        await channels.counter.collect_more(votes, replies, more_ms, suffices)
         return _reported(votes), quorum_ms(votes)
 
     try:
@@ -54,9 +56,11 @@ async def ask_last_txid(channels: JournalChannels, timeout_ms: int) -> int | Non
     answers. It is 0 if one of them does not report it."""
 
     async def ask() -> int | None:
-        replies = channels.read_all("isFormatted", qjournal.IsFormattedRequestProto(), CALL_MS)
-        votes = await channels.collect_majority(replies, timeout_ms)
-        if not channels.voters.is_quorum(votes.answers):
+        replies = channels.requests.read_all(
+            "isFormatted", qjournal.IsFormattedRequestProto(), CALL_MS
+        )
+        votes = await channels.counter.collect_majority(replies, timeout_ms)
+        if not channels.nodes.voters.is_quorum(votes.answers):
             return None
         reported = _reported(votes, LAST_TXID)
         if any(one.isFormatted and j not in reported for j, one in votes.answers.items()):

@@ -156,6 +156,11 @@ def namespace_of(storage: StorageInfo) -> str:
     return f"{storage.namespace_id} of cluster {storage.cluster_id}"
 
 
+def cluster_of(storage: StorageInfo) -> tuple[int, str, int]:
+    """Returns the values in which all copies of one journal agree; their layouts may differ."""
+    return storage.namespace_id, storage.cluster_id, storage.ctime_ms
+
+
 def join_refusal(status: NodeStatus, record: Membership, storage: StorageInfo) -> str:
     """Returns why a JournalNode must not be formatted to join, or "" if it may be (M7)."""
     if status.namespace not in ("", namespace_of(storage)):

@@ -14,7 +14,8 @@ from hdfsd.journal.bookkeeper.bookie_clients import BookieClients
 from hdfsd.journal.bookkeeper.entries import Seal
 from hdfsd.journal.bookkeeper.journal import BookKeeperJournal
 from hdfsd.journal.editlog.segment import EMPTY_TXNS, empty_frames
-from hdfsd.journal.quorum.channels import LAST_RECORDS_MS, JournalChannels, KnownMembers
+from hdfsd.journal.quorum.channel_parts.node_set import KnownMembers
+from hdfsd.journal.quorum.channels import LAST_RECORDS_MS, JournalChannels
 from hdfsd.journal.quorum.journal import QuorumJournal
 from hdfsd.journal.quorum.reconnecting_writer import ReconnectingWriter
 from hdfsd.journal.quorum.writer import QuorumWriter

@@ -13,6 +13,7 @@ from itertools import pairwise
 
 from hdfsd.base.ids import Epoch, NodeId, StorageInfo, TxId
 from hdfsd.journal.editlog.segment_check import SegmentReport
+from hdfsd.journal.rules.members import cluster_of
 from hdfsd.journal.rules.voters import majority
 
 
@@ -295,9 +296,7 @@ def _storages(contents: Sequence[JournalContent]) -> Iterator[JournalFinding]:
     by_storage: dict[tuple[int, str, int], list[NodeId]] = {}
     for content in contents:
         if content.storage is not None:
-            s = content.storage
-            key = (s.namespace_id, s.cluster_id, s.ctime_ms)
-            by_storage.setdefault(key, []).append(content.journal)
+            by_storage.setdefault(cluster_of(content.storage), []).append(content.journal)
     if len(by_storage) > 1:
         details = "; ".join(
             f"{', '.join(journals)}: namespace {namespace}, cluster {cluster}, cTime {ctime}"

@@ -105,9 +105,9 @@ async def known_members(
     try:
         with suppress(QuorumLost):
             await channels.locate(STATE_MS)
-        if channels.has_seats and channels.known.seating is None:
+        if channels.nodes.has_seats and channels.known.seating is None:
             return Membership(await journal_nodes(journal, ports))
-        return channels.membership
+        return channels.nodes.membership
     finally:
         await channels.close()
 
@@ -136,7 +136,7 @@ async def _read_members(
     channels = _channels(conf, journal, ports)
     try:
         await channels.locate(STATE_MS)
-        return channels.membership
+        return channels.nodes.membership
     finally:
         await channels.close()
         await ports.http_client.close()

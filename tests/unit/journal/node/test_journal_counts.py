@@ -76,7 +76,7 @@ async def test_a_replaced_writer_can_make_a_journal_copy_nothing(quorum: Quorum)
     await quorum.writer(5)
     await quorum.start("3")
     quorum.disturb("3", "accept_recovery")
-    source, _, target = (await quorum.writer()).channels.by_journal.values()
+    source, _, target = (await quorum.writer()).channels.nodes.by_journal.values()
     for epoch, copied in [(1, b""), (2, frames(1, 5))]:
         request = qjournal.AcceptRecoveryRequestProto(
             reqInfo={"journalId": {"identifier": "ns1"}, "epoch": epoch, "ipcSerialNumber": 0},
@@ -125,7 +125,7 @@ async def test_only_the_start_of_a_segment_after_a_gap_wakes_the_syncer(
 @simulated
 async def test_each_copied_segment_is_deducted_from_the_lag(quorum: Quorum) -> None:
     quorum.kill("3")
-    source, *_ = (await quorum.writer(2, 5, 9, 14, 20, 21)).channels.by_journal.values()
+    source, *_ = (await quorum.writer(2, 5, 9, 14, 20, 21)).channels.nodes.by_journal.values()
     await quorum.start("3")
     journal, wanted = quorum.hosted("3"), quorum.hosted("1").acceptor.in_order()[:-1]
     journal.sync_status.wanted = tuple(wanted)

@@ -11,6 +11,7 @@ import pytest
 from hdfsd.base.errors import ConfigError, QuorumLost
 from hdfsd.base.ids import Address
 from hdfsd.daemons.real_ports import RealPorts
+from hdfsd.journal.quorum.channel_parts.twins import Twins
 from hdfsd.journal.quorum.channels import JournalChannels
 from hdfsd.journal.rules.members import Membership
 from tests.support.edit_frames import frames
@@ -57,7 +58,7 @@ def test_a_name_and_an_address_are_no_majority(
         monkeypatch.setattr("hdfsd.daemons.journalnode._identity", lambda _: "")
     if not mutes:
         # The first connection may have ended before the second answer, so no channel is muted.
-        monkeypatch.setattr(JournalChannels, "_check_twin", lambda *_: None)
+        monkeypatch.setattr(Twins, "check", lambda *_: None)
 
     async def story(rig: Rig) -> None:
         await rig.stop(1)
@@ -112,8 +113,8 @@ async def test_an_even_number_of_journalnodes_is_warned_of(
 async def test_no_number_of_copies_proves_open_edits_in_a_joint_state(quorum: Quorum) -> None:
     channels = quorum.journal().channels
     for target in ("124", "145", "456"):
-        channels.use(Membership(nodes("123")).begun(nodes(target)).joint())
-        assert channels.copies_needed > len(channels.by_journal)
+        channels.nodes.use(Membership(nodes("123")).begun(nodes(target)).joint())
+        assert channels.nodes.copies_needed > len(channels.nodes.by_journal)
 
 
 @simulated
@@ -144,9 +145,9 @@ async def test_a_writer_follows_a_higher_record_only_if_it_has_the_same_voters(
 @simulated
 async def test_a_read_is_repeated_if_the_members_have_changed_under_it(quorum: Quorum) -> None:
     async def read() -> int:
-        version = channels.membership.version
+        version = channels.nodes.membership.version
         if version < 4:
-            change = channels.use if version % 2 else channels.known.note
+            change = channels.nodes.use if version % 2 else channels.known.note
             change(Membership(nodes("123"), version=version + 1))
         if version < 2:
             raise QuorumLost("read", {})
