@@ -115,7 +115,7 @@ def test_a_namenode_and_its_children_outlive_their_installation(site: Site) -> N
     site.save_rollback_image()
     assert "10606" in json.dumps(site.usage())
     assert json.loads(site.get("/verdict"))["not_checked"] == []
-    assert site.get("/static/page.js") == (PACKAGE / "web/static/page.js").read_bytes()
+    assert site.get("/static/page.js") == (PACKAGE / "daemons/web/static/page.js").read_bytes()
 
     site.fail_to_save()
     assert b"Is a directory" in site.get("/jmx")

@@ -3,6 +3,10 @@
 A page is an HTML file with scripts that fill it from /jmx and WebHDFS. Its headers let a browser
 run only scripts and styles of the same daemon, so a file name that contains HTML stays text even if
 a script handles it wrongly.
+
+The scripts of the NameNode's page are in `static/namenode`, those of the file browser in
+`static/explorer`, and those of the other daemons in `static/overviews`. `static/vendor` has the
+libraries of other projects, and `static` itself has what several pages share.
 """
 
 from __future__ import annotations
@@ -24,7 +28,11 @@ TYPES = {
     ".js": "text/javascript; charset=utf-8",
     ".svg": "image/svg+xml",
 }
-_FILES = {path.name: path.read_bytes() for path in FOLDER.iterdir() if path.suffix in TYPES}
+_FILES = {
+    path.relative_to(FOLDER).as_posix(): path.read_bytes()
+    for path in FOLDER.rglob("*")
+    if path.suffix in TYPES
+}
 """The content of each file. It is read at import, before an upgrade can replace the files."""
 POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src {hosts};"
@@ -40,8 +48,8 @@ OVERVIEWS: Mapping[str, str] = {
     "status.html": "SecondaryNameNode",
     "zkfc.html": "Failover controller",
 }
-"""The pages that are made from daemon.html, with their titles. A script of the same name fills each
-page."""
+"""The pages that are made from daemon.html, with their titles. A script of the same name in the
+folder `overviews` fills each page."""
 
 
 def _content(name: str) -> bytes:

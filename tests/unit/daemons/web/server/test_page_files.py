@@ -86,7 +86,7 @@ def test_every_page_has_the_layout_and_works_without_other_hosts(name: str) -> N
 
 
 def test_scripts_import_only_what_exists() -> None:
-    scripts = {path.name: path.read_text() for path in FOLDER.glob("*.js")}
+    scripts = {str(path.relative_to(FOLDER)): path.read_text() for path in FOLDER.rglob("*.js")}
     exported = re.compile(r"^export (?:async )?(?:function|const|class) (\w+)", re.MULTILINE)
     imported = re.compile(r"^import \{([^}]+)\} from \"/static/(\S+)\";", re.MULTILINE)
     missing = [

@@ -1,11 +1,11 @@
 // The dialog of one file or directory: preview, attributes, blocks, and changes.
 
-import { carryOut, contentsOf, planDeletion } from "/static/deletion.js";
-import { blocksOf, damageOf, downloadButton } from "/static/downloads.js";
+import { carryOut, contentsOf, planDeletion } from "/static/explorer/deletion.js";
+import { blocksOf, damageOf, downloadButton } from "/static/explorer/downloads.js";
 import { explained } from "/static/failures.js";
-import { earlierVersions } from "/static/file_history.js";
+import { earlierVersions } from "/static/explorer/file_history.js";
 import { bytes, count, element, encoded, facts, message, permissions, show, table, time } from "/static/page.js";
-import { join, nameOf, namesOf, parentOf, resolved } from "/static/paths.js";
+import { join, nameOf, namesOf, parentOf, resolved } from "/static/explorer/paths.js";
 import { change, content, gone, statusOf, stillThere } from "/static/webhdfs.js";
 
 const PREVIEW = 32_768;

@@ -1,7 +1,7 @@
 // The nameservice on a NameNode's overview: all its NameNodes, with their states and links.
 
 import { panel } from "/static/daemon.js";
-import { namenodeState } from "/static/failovers.js";
+import { namenodeState } from "/static/namenode/failovers.js";
 import { askNameNodes } from "/static/failures.js";
 import { element, show, table } from "/static/page.js";
 

@@ -1,6 +1,6 @@
 // The SecondaryNameNode's page: its last checkpoint, the running checkpoint, and what went wrong.
 
-import { lastCheckpoint } from "/static/checkpoints.js";
+import { lastCheckpoint } from "/static/overviews/checkpoints.js";
 import { list, panel, showErrors } from "/static/daemon.js";
 import { count, duration, element, facts, message, meter, percent, show, state, time } from "/static/page.js";
 import { every, head } from "/static/refresh.js";

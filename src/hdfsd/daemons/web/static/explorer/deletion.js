@@ -1,7 +1,7 @@
 // Deleting from the file browser: a plan that says how much goes where, and its execution.
 
 import { bytes, duration, plural } from "/static/page.js";
-import { isWithin, join, nameOf, namesOf, parentOf } from "/static/paths.js";
+import { isWithin, join, nameOf, namesOf, parentOf } from "/static/explorer/paths.js";
 import { Refused } from "/static/requests.js";
 import { change, read, statusOf, stillThere, TREE_LIMIT_MS } from "/static/webhdfs.js";
 

@@ -3,7 +3,7 @@
 import { fullMeter, fullShare, fullText, loginNote, panel, space } from "/static/daemon.js";
 import { bytes, count, element, encoded, facts, plural, show, state, table, time } from "/static/page.js";
 import { inner } from "/static/requests.js";
-import { journalTable } from "/static/failovers.js";
+import { journalTable } from "/static/namenode/failovers.js";
 
 const NEARLY_FULL = 0.9;
 const CONTENTS = { IMAGE_AND_EDITS: "images and edits", IMAGE: "images", EDITS: "edits" };

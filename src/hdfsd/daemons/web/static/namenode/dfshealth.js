@@ -1,18 +1,18 @@
 // The NameNode's page: one part for each #tab-… of Hadoop's page.
 
 import { showErrors } from "/static/daemon.js";
-import { showDataNodes, showVolumeFailures } from "/static/datanodes.js";
-import { showFailovers } from "/static/failovers.js";
-import { showGraphs } from "/static/graphs.js";
+import { showDataNodes, showVolumeFailures } from "/static/namenode/datanodes.js";
+import { showFailovers } from "/static/namenode/failovers.js";
+import { showGraphs } from "/static/namenode/graphs.js";
 import { loadHead, NAMENODE } from "/static/namenode_head.js";
-import { showNameservice } from "/static/nameservice.js";
-import { showOverview } from "/static/overview.js";
+import { showNameservice } from "/static/namenode/nameservice.js";
+import { showOverview } from "/static/namenode/overview.js";
 import { tabs } from "/static/refresh.js";
 import { oneAtATime } from "/static/requests.js";
-import { showSnapshots } from "/static/snapshots.js";
-import { showStartup } from "/static/startup.js";
-import { showUsage } from "/static/usage.js";
-import { showVerdict } from "/static/verdict.js";
+import { showSnapshots } from "/static/namenode/snapshots.js";
+import { showStartup } from "/static/namenode/startup.js";
+import { showUsage } from "/static/namenode/usage.js";
+import { showVerdict } from "/static/namenode/verdict.js";
 
 // Loads the beans of the page's head and those in `names`, then calls `show`. Each tab names only
 // the beans that it needs, because some are long in large clusters.

@@ -2,7 +2,7 @@
 
 import { explained } from "/static/failures.js";
 import { count, element, message } from "/static/page.js";
-import { nameOf } from "/static/paths.js";
+import { nameOf } from "/static/explorer/paths.js";
 import { Unanswered } from "/static/requests.js";
 import { content, contentAddress, read } from "/static/webhdfs.js";
 

@@ -1,6 +1,6 @@
 // The CheckpointNode's page: its last image, and whether the NameNode accepted it.
 
-import { lastCheckpoint } from "/static/checkpoints.js";
+import { lastCheckpoint } from "/static/overviews/checkpoints.js";
 import { panel, showErrors } from "/static/daemon.js";
 import { count, element, facts, message, show, state } from "/static/page.js";
 import { every, head } from "/static/refresh.js";

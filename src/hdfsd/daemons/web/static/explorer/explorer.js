@@ -1,14 +1,14 @@
 // The file browser: /explorer.html#/path.
 
 import { explained, learnNameNodes } from "/static/failures.js";
-import { closeDetails, rights, showDetails } from "/static/file_details.js";
-import { showHistory } from "/static/file_history.js";
+import { closeDetails, rights, showDetails } from "/static/explorer/file_details.js";
+import { showHistory } from "/static/explorer/file_history.js";
 import { loadHead } from "/static/namenode_head.js";
 import { bytes, count, element, encoded, message, show, table, time } from "/static/page.js";
-import { join, namesOf, parentOf, resolved } from "/static/paths.js";
+import { join, namesOf, parentOf, resolved } from "/static/explorer/paths.js";
 import { every, head } from "/static/refresh.js";
 import { Unanswered } from "/static/requests.js";
-import { enqueue } from "/static/uploads.js";
+import { enqueue } from "/static/explorer/uploads.js";
 import { change, effectiveUser, read, setUser, user } from "/static/webhdfs.js";
 
 const BATCHES = 5; // The number of batches loaded at once. Hadoop's batches have 1000 entries.

@@ -4,7 +4,7 @@ import { panel } from "/static/daemon.js";
 import { ago, bytes, count, element, meter, percent, plural, show, table, time } from "/static/page.js";
 import { refresh } from "/static/refresh.js";
 import { Refused } from "/static/requests.js";
-import { treemap } from "/static/treemap.js";
+import { treemap } from "/static/namenode/treemap.js";
 import { jsonAsUser, setUser, user } from "/static/webhdfs.js";
 
 const SMALL_SHARES = [0.1, 0.3, 0.5, 0.7, 0.9];

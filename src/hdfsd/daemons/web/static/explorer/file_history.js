@@ -1,9 +1,9 @@
 // What snapshots keep of a path: its earlier versions, a directory's deleted entries, and the commands that restore them.
 
-import { downloadButton } from "/static/downloads.js";
+import { downloadButton } from "/static/explorer/downloads.js";
 import { explained } from "/static/failures.js";
 import { bytes, count, element, encoded, permissions, show, table, time } from "/static/page.js";
-import { join, namesOf, parentOf } from "/static/paths.js";
+import { join, namesOf, parentOf } from "/static/explorer/paths.js";
 import { read, statusOf } from "/static/webhdfs.js";
 
 const DELETED_MAX = 5000;
