@@ -1,5 +1,4 @@
-"""Compiles proto/ into hdfsd.protocol.wire.pb when the project is built or installed (decision
-D15).
+"""Compiles proto/ into hdfsd.protocol.wire.pb when the project is built or installed (D15).
 
 The extension in native/ is built if a Rust compiler can do so (D19). HDFSD_NATIVE=1 insists on it,
 HDFSD_NATIVE=0 leaves it out, and HDFSD_PLATFORM builds it for one of PLATFORMS.
@@ -102,10 +101,6 @@ class BuildHook(BuildHookInterface):
         if version != "editable":
             for path in ROOT.glob("monitoring/*"):
                 build_data["force_include"][str(path)] = f"hdfsd/tools/deploy/share/{path.name}"
-        if os.environ.get("HDFSD_COMPILED") == "1":
-            sys.stderr.write(
-                "HDFSD_COMPILED=1 is no longer needed: it does not change the build.\n"
-            )
 
 
 if __name__ == "__main__":

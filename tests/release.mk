@@ -7,6 +7,9 @@ WORLDS := blocks cluster cluster-members directory dns journal machines majority
   old-copies pipelines repeats roles strangers ways-back
 SOAK_FOLDERS := $(patsubst %/,%,$(sort $(dir $(call marked,soak))))
 SOAK_JOBS := $(addprefix soak/,$(SOAK_FOLDERS))
+PLANTED_FILES = $(sort $(call marked,planted) $(call marked,sim))
+PYTHON_TESTS := $(addprefix tests/unit/,protocol/wire protocol/rpc namenode journal datanode) \
+  tests/golden tests/formats tests/system/failover/test_failover.py
 
 # These parts use all processors or depend on timing, so they run one at a time. The guests of the
 # NFS tests wait for the host's scheduler at each system call, so they need an idle machine too.
@@ -82,6 +85,80 @@ release-choice:
 $(addprefix release/,$(RELEASE_PARTS)): release/%:
 	@exec $(RECORDER) $(call with_tests,$*) --run make $(or $(run.$*),$*)
 
+# The following targets do the work of the parts. Run by itself, such a target records nothing, and
+# these variables choose its seeds and its length. SIM has further options for a run of seeds.
+FIRST_SEED ?= 0
+SEEDS ?= 10000
+PAIRS ?= all
+CAMPAIGN_SEEDS ?= 2000
+HISTORIES ?= 1000
+SWAP_SEEDS ?= 30
+MUTANTS ?= 200
+FUZZ ?= 30
+FUZZ_SEED ?= 0
+CHAOS ?= 600
+SEED ?= 1
+CONDA_PYTHONS ?= 3.11 3.14
+SOAK_SEED ?= $(shell shuf -n 1 -i 1000000-999999999)
+SOAK_PYTEST = HDFSD_SOAK_SEED=$(or $(HDFSD_SOAK_SEED),$(SOAK_SEED)) $(PYTEST) --timeout 3000
+
+.PHONY: test-planted sim sim-pairs sim-quiet campaigns campaign-coverage mutants fuzz histories \
+  swaps test-python test-conda lint-workflow chaos
+
 # pytest exits with 5 if test-planted has all soak tests of a folder.
 $(SOAK_JOBS): soak/%:
 	$(SOAK_PYTEST) -m "soak and not planted" $(call in_folder,$*) || [ $$? = 5 ]
+
+test-planted: test-packages $(READY)
+	@$(PYTEST) -n $(or $(PROCESSES),auto) --timeout 3000 -m planted $(PLANTED_FILES)
+
+sim: $(READY)
+	$(BIN)/python -m simulator --seed $(FIRST_SEED) --seeds $(SEEDS) $(SIM)
+
+sim-pairs: $(READY)
+	$(BIN)/python -m simulator --pairs $(PAIRS) --seed $(FIRST_SEED) $(SIM)
+	$(BIN)/python -m simulator --world members --pairs $(PAIRS) --seed $(FIRST_SEED) $(SIM)
+
+sim-quiet: $(READY)
+	$(BIN)/python -m tests.sim.quiet_days $(FIRST_SEED)
+
+campaigns: $(READY)
+	$(BIN)/python -m tests.campaigns.run --seed $(FIRST_SEED) --seeds $(CAMPAIGN_SEEDS) $(SIM)
+
+campaign-coverage: $(READY)
+	$(BIN)/python -m tests.campaigns.measure --seed $(FIRST_SEED) $(MEASURE)
+
+mutants: $(READY)
+	$(BIN)/python -m tests.mutants.run --seed $(SOAK_SEED) --count $(MUTANTS) --jobs $$(nproc)
+
+fuzz: $(READY)
+	$(BIN)/python -m tests.fuzz.run --seconds $(FUZZ) --seed $(FUZZ_SEED)
+
+histories: $(HADOOP)/lib/classes.jsa $(HADOOP)/newest/.complete
+	failed=0; for lib in $(HDFSD_HADOOP_LIB) $(HADOOP)/newest; do \
+	  $(BIN)/python -m tests.interop.histories.run --lib $$lib \
+	    --seed $(FIRST_SEED) --seeds $(HISTORIES) $(SIM) || failed=1; \
+	done; exit $$failed
+
+swaps: $(READY) $(HADOOP)/lib/classes.jsa
+	$(BIN)/python -m tests.interop.swaps.run --seed $(FIRST_SEED) --seeds $(SWAP_SEEDS) \
+	  $(if $(COMMIT),--commit $(COMMIT)) $(SIM)
+
+# This part tests the packages that use the native extension without it.
+test-python: test-python-cluster
+	HDFSD_NATIVE=0 $(PYTEST) -q -n $(WORKERS) $(SPREAD) -m "not sim and not slow" $(PYTHON_TESTS)
+
+test-conda: $(READY)
+	@scripts/need /usr/sbin/krb5kdc krb5-kdc "a secure cluster" kinit krb5-user "a secure cluster" \
+	  /usr/sbin/kadmin.local krb5-admin-server "a secure cluster"
+	tests/pythons/run $(BIN)/python $(CONDA_PYTHONS)
+
+lint-workflow: $(ACTIONLINT)
+	$(ACTIONLINT) .github/workflows/*.yml
+
+chaos: $(READY) $(HADOOP)/lib/classes.jsa $(PORCUPINE)
+	@scripts/need /usr/share/zookeeper/bin/zkServer.sh zookeeper chaos ip iproute2 chaos \
+	  /usr/sbin/nft nftables chaos /sbin/mkfs.ext4 e2fsprogs chaos
+	CHAOS=$(CHAOS) SEED=$(SEED) PLANT=$(PLANT) JOURNAL=$(JOURNAL) ROUNDS=$(ROUNDS) \
+	  CUTS=$(CUTS) MOMENTS=$(MOMENTS) FILE_SYSTEM=$(FILE_SYSTEM) \
+	  $(PYTEST) -n 0 -m chaos --log-cli-level=INFO tests/chaos

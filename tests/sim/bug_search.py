@@ -1,7 +1,7 @@
 """Searches the seeds for one that finds a planted bug, and remembers that seed.
 
 Most changes of the product change what a seed does. A test then searches again, which can take
-minutes. `make sim-remember` records the seeds that it finds, so that later runs start with them.
+minutes. With `HDFSD_REMEMBER_SEEDS=1` it records the seed that it finds for later runs.
 
 The gate runs each remembered seed without its bug. That seed fails if the bug becomes real.
 """
@@ -44,7 +44,9 @@ def hold_unplanted(plant: Plant, run_seed: RunSeed, seeds: Iterable[int], found:
     with pytest.MonkeyPatch.context() as patch:
         plant(patch)
     seed = _seeds_in(TABLE.read_text()).get(_test_name())
-    assert seed is not None, f"{TABLE.name} has no seed for this bug: run make sim-remember"
+    assert seed is not None, (
+        f"{TABLE.name} has no seed for this bug: run the test with {REMEMBER}=1"
+    )
     run = partial(run_seed, seed)
     file = _test_name().partition("::")[0]  # The fixtures of a file may change its runs.
     if (key := (file, run.func, repr((run.args, run.keywords)))) not in _held:

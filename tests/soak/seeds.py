@@ -7,8 +7,7 @@ from collections.abc import Iterable
 
 import pytest
 
-from tests.soak.budget import SEED
-
+SEED = "HDFSD_SOAK_SEED"
 FRESH_SEED = int(os.environ.get(SEED, "1000"))
 """make draws this seed. The default is fixed, because all workers must collect the same tests."""
 

@@ -13,7 +13,6 @@ Report = TypeVar("Report", pytest.TestReport, pytest.CollectReport)
 EXPECTED = (
     # The caller has chosen other tests.
     "this run is without the extension",
-    "the time of this campaign is up",
     "JOURNAL names another run",
     "PLANT chooses other runs",
     "JOURNAL and PLANT choose another run",

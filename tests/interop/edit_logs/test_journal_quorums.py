@@ -56,7 +56,7 @@ IN_THE_GATE = {
     "2 ours, 1 Hadoop's: hdfsd, hadoop, hdfsd",
     "Hadoop fetches our torn copy",
 }
-"""The scenarios that not only `make soak` runs."""
+"""The gate runs these scenarios, and the release check all others."""
 
 
 @dataclass

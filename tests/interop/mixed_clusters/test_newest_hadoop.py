@@ -45,7 +45,7 @@ DATA = bytes(range(256)) * 20
 def newest_lib(hadoop_lib: Path) -> Path:
     found = hadoop_lib.with_name("newest")
     if not (found / ".complete").exists():
-        missing("no jars of the newest Hadoop: make test-soak downloads them")
+        missing("no jars of the newest Hadoop: make soak-setup downloads them")
     return found
 
 

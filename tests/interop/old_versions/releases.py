@@ -60,7 +60,7 @@ def old_hadoop(version: str, root: Path) -> OldHadoop:
     downloads = Path(os.environ.get("HDFSD_HADOOP_LIB") or ROOT / ".hadoop/lib").resolve().parent
     lib, java = downloads / "old" / version, downloads / "java8/bin/java"
     if not (lib / ".complete").exists():
-        missing(f"no jars of Hadoop {version}: make test-soak downloads them")
+        missing(f"no jars of Hadoop {version}: make soak-setup downloads them")
     if not java.exists():
         missing("no Java 8: make interop installs it with micromamba")
     root.mkdir(parents=True, exist_ok=True)

@@ -40,7 +40,7 @@ class Federation:
     def __init__(self, hadoop: Hadoop, realm: Realm | None) -> None:
         jars = hadoop.lib.with_name("router")
         if not any(jars.glob("hadoop-hdfs-rbf-*.jar")):
-            missing("no jars of Hadoop's router: make test-soak downloads them")
+            missing("no jars of Hadoop's router: make soak-setup downloads them")
         if subprocess.run([*ON_LOCALHOST, "true"], capture_output=True, check=False).returncode:
             missing("a host name of its own for the router needs root")
         for pages in ("router", "static"):  # The jar has no pages, and the router needs these.

@@ -35,7 +35,7 @@ def source(tmp_path: Path) -> Path:
 
 
 def python(*words: str, cwd: Path, **variables: str) -> subprocess.CompletedProcess[str]:
-    environment = {**os.environ, "HDFSD_NATIVE": "", "HDFSD_COMPILED": "", **variables}
+    environment = {**os.environ, "HDFSD_NATIVE": "", **variables}
     command = [sys.executable, *words]
     return subprocess.run(
         command, cwd=cwd, env=environment, capture_output=True, text=True, check=False
@@ -59,27 +59,6 @@ def test_without_a_rust_compiler_the_wheel_is_pure_and_a_daemon_says_so(source: 
     for name in ("monitoring/alerts.yml", "monitoring/grafana-dashboard.json"):
         assert (source / "installed/o" / name).read_text() == (ROOT / name).read_text()
     assert "Type=notify" in (source / "installed/o/systemd/hdfsd@.service").read_text()
-
-
-def test_asking_for_compiled_modules_gives_the_ordinary_wheel_and_a_notice(source: Path) -> None:
-    built = python(
-        "-m", "hatchling", "build", "-t", "wheel", cwd=source, PATH="", HDFSD_COMPILED="1"
-    )
-    assert built.returncode == 0, built.stderr
-    assert "HDFSD_COMPILED=1 is no longer needed" in built.stderr
-    assert [wheel.name.split("-", 2)[2] for wheel in source.glob("dist/*")] == ["py3-none-any.whl"]
-
-
-@pytest.mark.parametrize("target", ["compiled", "test-compiled"])
-def test_the_targets_for_compiled_modules_succeed_with_a_notice(
-    target: str, tmp_path: Path
-) -> None:
-    earlier_build = tmp_path / "compiled"
-    (earlier_build / "hdfsd").mkdir(parents=True)
-    command = ["make", target, f"COMPILED={earlier_build}"]
-    made = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
-    assert f"make {target} is no longer needed" in made.stdout
-    assert not earlier_build.exists()
 
 
 def test_a_build_that_insists_on_the_extension_fails_without_a_compiler(source: Path) -> None:

@@ -41,7 +41,7 @@ def stage(request: pytest.FixtureRequest) -> Iterator[Stage]:
 
 
 def cells() -> Iterator[Any]:
-    """Yields each cell for `make test-soak`, and the short ones once more for the gate."""
+    """Yields each cell for the release check, and the short ones once more for the gate."""
     for kind in parts():
         for (state, moment), cell in kind.CELLS.items():
             name = f"{kind.__module__.rpartition('.')[2]}-{state}-{moment}"

@@ -19,7 +19,7 @@ import pytest
 from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.io.site import configuration_of
 from tests.conftest import ROOT
-from tests.soak import budget
+from tests.soak.seeds import SEED
 from tests.support.real.mini_cluster import SMALL, MiniCluster, StartCluster
 from tests.support.real.processes import Process
 from tests.support.real.releases import release_environment
@@ -109,7 +109,7 @@ def test_a_program_behaves_as_in_the_sound_release(compare: Compare, seed: int) 
 @pytest.mark.soak
 @pytest.mark.timeout(3000)
 def test_fresh_programs_behave_as_in_the_sound_release(compare: Compare) -> None:
-    first = random.Random(os.environ.get(budget.SEED)).randrange(1 << 32)
+    first = random.Random(os.environ.get(SEED)).randrange(1 << 32)
     for seed in range(first, first + SOAK_SEEDS):
         assert_alike(compare, seed)
 
