@@ -78,13 +78,14 @@ def main() -> None:
         ),
         section(
             "The takeover of a quorum journal",
-            "`quorum.takeover_machine` also serves a writer that reconnects. Every step can fail.",
+            "`journal.quorum.takeover_machine` also serves a writer that reconnects. Every step"
+            " can fail.",
             edges_of(takeover_machine.TRANSITIONS.items()),
         ),
         section(
             "The writer of a journal",
-            "A writer (`quorum.writer_state`) that has lost its quorum or its epoch never writes"
-            " again.",
+            "A writer (`journal.rules.writer_state`) that has lost its quorum or its epoch never"
+            " writes again.",
             edges_of(writer_state.TRANSITIONS.items()),
         ),
         section(
@@ -95,7 +96,7 @@ def main() -> None:
         ),
         section(
             "A connection to an RPC server",
-            "In `rpc.connection`, any other input closes the connection.",
+            "In `protocol.rpc.connection`, any other input closes the connection.",
             edges_of(connection.TRANSITIONS.items()),
         ),
     ]

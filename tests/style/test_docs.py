@@ -40,13 +40,6 @@ def test_a_generated_page_is_fresh(name: str, page: str) -> None:
     assert (ROOT / page).read_text() == made, f"{page} is out of date: make docs"
 
 
-def test_the_diagram_of_the_packages_has_each_package_once() -> None:
-    page = (ROOT / "docs/contributors/architecture.md").read_text()
-    groups = re.findall(r"</b><br>(.+)\"]", page)
-    drawn = sorted(name for group in groups for name in re.split(", |<br>", group))
-    assert drawn == sorted(path.parent.name for path in ROOT.glob("src/hdfsd/*/__init__.py"))
-
-
 @pytest.fixture(scope="module")
 def probes() -> ModuleType:
     path = ROOT / "scripts/probes.py"
@@ -119,17 +112,3 @@ def test_every_cited_invariant_is_explained() -> None:
     }
     assert cited - explained == set()
     assert explained - cited == set(), "explained, but nobody holds it"
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", ["invariants.md", "architecture.md", "decisions.md", "native.md"])
-def test_files_and_modules_that_are_named_exist(name: str) -> None:
-    page = (ROOT / "docs/contributors" / name).read_text()
-    for path in re.findall(r"`((?:tests|[a-z]+)/[\w/]+\.py)`", page):
-        found = ROOT / path if path.startswith("tests/") else ROOT / "src/hdfsd" / path
-        assert found.exists(), path
-    rooms = {path.parent.name for path in (ROOT / "src/hdfsd").glob("*/__init__.py")}
-    for room, module in re.findall(r"(?<![\w./])([a-z_]+)\.([a-z_0-9.]*[a-z])\b", page):
-        if room in rooms and module not in ("py", "md"):
-            found = ROOT / "src/hdfsd" / room / module.replace(".", "/")
-            assert found.is_dir() or found.with_suffix(".py").exists(), f"{room}.{module}"

@@ -19,14 +19,17 @@ def test_a_part_has_every_cell(part: type[Part]) -> None:
     assert all(bool(cell.rule) == bool(cell.cure) for cell in part.CELLS.values())
 
 
-def outcome(cell: Cell) -> str:
-    word = "cure" if cell.rule else "heals"
-    return f"{word}, with a limit" if cell.forbidden else word
+def outcome(at_start: Cell, running: Cell) -> str:
+    """Returns the page's words for one state of a part."""
+    first, second = ("manual" if cell.rule else "automatic" for cell in (at_start, running))
+    words = first if first == second else f"{first} at a start, otherwise {second}"
+    assert not running.forbidden, "the page has no words for a limit of running daemons"
+    return f"{words}; a standby that restarts can't take over" if at_start.forbidden else words
 
 
 def row(part: type[Part]) -> list[str]:
-    by_state = ([outcome(part.CELLS[state, moment]) for moment in Moment] for state in part.STATES)
-    return [part.NAME, *(" / ".join(dict.fromkeys(both)) for both in by_state)]
+    by_state = ([part.CELLS[state, moment] for moment in Moment] for state in part.STATES)
+    return [part.NAME, *(outcome(*both) for both in by_state)]
 
 
 def test_every_part_links_to_its_cure() -> None:

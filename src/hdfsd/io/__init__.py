@@ -1,2 +1,2 @@
-"""Adapter. Implements the interfaces of `ports` with the operating system and the network. Read
+"""Adapter. Implements the interfaces of `base.ports` with the operating system and network. Read
 `network` first, or `site` for how settings are read."""

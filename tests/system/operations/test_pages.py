@@ -14,7 +14,8 @@ from tests.soak.seeds import soak_after
 from tests.support.real.commands import run_hdfsd
 from tests.system.page_commands import ROOT, blocks_of, commands_of, files_of
 
-PAGES = ["README.md", "docs/users/getting-started.md"]
+STARTING_PAGE = "docs/users/getting-started.md"
+PAGES = ["README.md", STARTING_PAGE]
 TESTING_PAGE = "docs/users/tests.md"
 OWN = ("MAKE", "MFLAGS", "PYTEST", "HADOOP", "PYTHONPATH")
 """Beginnings of variables that belong to whoever runs the tests."""
@@ -53,6 +54,8 @@ def run(page: str, directory: Path, *, with_hadoop: bool = False, path: str = ""
     make.parent.mkdir()
     make.write_text(MAKE.format(make=shutil.which("make")))
     make.chmod(0o755)
+    if page == STARTING_PAGE:  # Its reader has installed hdfsd, as the README shows.
+        path += f":{sys.prefix}/bin"
     environment["PATH"] = f"{make.parent}:{path}:{environment['PATH']}"
     try:
         done = subprocess.run(
