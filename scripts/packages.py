@@ -14,8 +14,6 @@ HEAD = """\
 
 Some names are easily confused:
 
-- `journal.editlog` defines the edits and their files, `journal.node` is the JournalNode that stores
-  them, and `journal.quorum` is the NameNode's client of several JournalNodes.
 - `client` speaks the protocols, `client.fs` is the synchronous interface of the shell, and `fsspec`
   offers HDFS to other Python programs.
 - `protocol.transfer` has the connections that DataNodes and clients share, and `datanode.data_port`

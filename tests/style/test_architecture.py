@@ -75,11 +75,10 @@ def test_the_solid_arrows_are_exactly_the_allowed_imports() -> None:
     assert [(a, b) for a, b in arrows("-.->") if {(a, b), (b, a)} & allowed] == []
 
 
-def test_the_table_of_packages_has_the_layers_of_the_import_rules() -> None:
-    section = ARCHITECTURE.partition("\n## Packages\n")[2].partition("\n## ")[0]
-    rows = [cell.split("`, `") for cell in re.findall(r"^\| `(.+?)` \|", section, re.MULTILINE)]
+def test_the_order_of_packages_is_that_of_the_import_rules() -> None:
     (layers,) = (one["layers"] for one in CONTRACTS if one.get("containers") == ["hdfsd"])
-    assert [["__main__"], *rows] == [layer.split(" | ") for layer in layers]
+    order = " > ".join(layers).replace(" | ", ", ").removeprefix("__main__ > ")
+    assert order in ARCHITECTURE.splitlines()
 
 
 @cache

@@ -24,7 +24,7 @@ def outcome(at_start: Cell, running: Cell) -> str:
     first, second = ("manual" if cell.rule else "automatic" for cell in (at_start, running))
     words = first if first == second else f"{first} at a start, otherwise {second}"
     assert not running.forbidden, "the page has no words for a limit of running daemons"
-    return f"{words}; a standby that restarts can't take over" if at_start.forbidden else words
+    return f"{words}; avoid restarts" if at_start.forbidden else words
 
 
 def row(part: type[Part]) -> list[str]:
