@@ -12,7 +12,7 @@ from tempfile import TemporaryDirectory
 from bench.age.job_cost import JobCost, cost_of_call, cost_of_steps
 from bench.age.loop_cost import cost_on_loop
 from hdfsd.base.ports.key_provider import KeyOptions
-from hdfsd.daemons.web.namenode.beans.top_users import OP_TYPES, top_users
+from hdfsd.daemons.web.namenode.beans.namesystem_beans import OP_TYPES, top_users
 from hdfsd.io.process.gc_tuning import sparing_collector
 from hdfsd.io.security.key_file import KeyFile
 from hdfsd.protocol.kms.keyring import Keyring

@@ -21,7 +21,7 @@ from hdfsd.namenode.history import discarded_history
 from hdfsd.namenode.image.save import save
 from hdfsd.namenode.image.sections import ImageHeader
 from hdfsd.protocol.wire.messages import client_namenode as pb
-from hdfsd.tools.backup.growing_blocks import ask_for_promise
+from hdfsd.tools.backup.collect import ask_for_promise
 from hdfsd.tools.backup.manifest import SavedNamespace
 from hdfsd.tools.backup.restored_files import journal_files, name_files
 from simulator.cluster import INFO, JOURNAL_DIR, USER

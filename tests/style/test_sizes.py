@@ -28,7 +28,7 @@ EXCEPTIONS = {
     "namenode/image/columns/decode.py:WORD": "the width of a number",
     "namenode/image/viewer/distribution.py:STEP_BYTES": "the default of Hadoop's option -step",
     "namenode/namespace/state/removal.py:_ROWS_PER_SNAPSHOT_INODE": "a cost",
-    "daemons/web/namenode/beans/storage_metrics.py:FILES_SHOWN_MAX": "the length of a shown list",
+    "daemons/web/namenode/beans/checkpoint_metrics.py:FILES_SHOWN_MAX": "the length of a list",
 }
 """The constants that only look like sizes, with the reason."""
 

@@ -7,7 +7,7 @@ import json
 import os
 import sys
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from shlex import quote
@@ -22,7 +22,6 @@ from hdfsd.testing.minicluster import cluster
 from hdfsd.testing.minicluster.credentials import client_variables
 from hdfsd.testing.minicluster.description import describe
 from hdfsd.testing.minicluster.layout import ClusterPlan
-from hdfsd.testing.minicluster.log_stream import LogStream
 from hdfsd.testing.minicluster.processes import ProcessId
 from hdfsd.testing.minicluster.record import ClusterRecord, RunMode
 from hdfsd.tools.console.argparse_syntax import syntax_of_parser
@@ -330,3 +329,47 @@ def _print_table(rows: Sequence[cluster.DaemonStatus]) -> None:
             f"{row.id:<7}{row.state:<13}{pid:>8}  {row.rpc or '-':<22}{row.http or '-':<22}"
             f"{memory:>8}"
         )
+
+
+# --- the logs of `up --foreground` ---
+
+READ_BYTES_MAX = 1 << 20
+"""The most that is read from one file at a time. A longer line is divided."""
+
+
+class LogStream:
+    """The lines that are added to the logs of a directory after this object was created."""
+
+    def __init__(self, directory: str) -> None:
+        self._directory = Path(directory)
+        self._positions: dict[Path, tuple[int, int]] = {}
+        """The inode of each file, and the offset up to which it has been read."""
+        for path in self._paths():
+            with suppress(OSError):
+                status = path.stat()
+                self._positions[path] = (status.st_ino, status.st_size)
+
+    def new_lines(self) -> Iterator[str]:
+        """Yields the complete lines that are new since the last call, each after its log's name."""
+        for path in self._paths():
+            with suppress(OSError):  # The file may have been deleted or rotated.
+                for line in self._read(path).splitlines():
+                    yield f"{path.stem:<8} | {line.decode('utf-8', 'backslashreplace')}"
+
+    def _paths(self) -> list[Path]:
+        try:
+            return sorted(self._directory.glob("*.log"))
+        except OSError:
+            return []
+
+    def _read(self, path: Path) -> bytes:
+        with open(path, "rb") as file:
+            status = os.fstat(file.fileno())
+            inode, offset = self._positions.get(path, (status.st_ino, 0))
+            if inode != status.st_ino or offset > status.st_size:
+                offset = 0
+            data = os.pread(file.fileno(), min(READ_BYTES_MAX, status.st_size - offset), offset)
+        if b"\n" in data or len(data) < READ_BYTES_MAX:
+            data = data[: data.rfind(b"\n") + 1]
+        self._positions[path] = (status.st_ino, offset + len(data))
+        return data

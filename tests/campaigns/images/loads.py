@@ -7,13 +7,13 @@ from dataclasses import replace
 
 from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.ids import TxId
+from hdfsd.cli.inspect.oiv_files import plain
 from hdfsd.namenode.blocks.manager import BlockManager
 from hdfsd.namenode.image import sections
 from hdfsd.namenode.image.load import load
 from hdfsd.namenode.image.repairs import Repaired
 from hdfsd.namenode.image.save import save
 from hdfsd.namenode.image.sections import ImageHeader, ImageReader
-from hdfsd.namenode.image.viewer.decompression import plain
 from hdfsd.namenode.namespace.apply import free_next
 from hdfsd.namenode.namespace.state import removal
 from hdfsd.namenode.namespace.state.tables.inode import Permission

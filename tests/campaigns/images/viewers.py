@@ -11,12 +11,12 @@ from typing import Any
 import pyarrow.parquet as pq
 
 from hdfsd.base.errors import FileNotFound
+from hdfsd.cli.inspect.oiv_files import plain
 from hdfsd.namenode.image import saved_snapshots
 from hdfsd.namenode.image.columns.inode_batches import InodeBatches
 from hdfsd.namenode.image.sections import ImageReader
 from hdfsd.namenode.image.viewer import corruption, parquet
 from hdfsd.namenode.image.viewer.browser import ImageBrowser
-from hdfsd.namenode.image.viewer.decompression import plain
 from hdfsd.namenode.image.viewer.delimited import MINUTE_MS, Columns, DelimitedText, csv
 from hdfsd.namenode.image.viewer.distribution import Distribution
 from hdfsd.namenode.image.viewer.inode_paths import InodePaths

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from unittest import SkipTest
 
-from hdfsd.datanode.short_circuit.socket_path import problem_of
+from hdfsd.datanode.short_circuit.domain_server import problem_of
 
 
 @contextmanager

@@ -20,8 +20,8 @@ from hdfsd.daemons.lock_choice import coordination_of
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.io.locks.zookeeper import ZooKeeperCoordination
 from hdfsd.tools.doctor.collector import members
-from hdfsd.tools.doctor.commands.doctor_zookeeper import tls_questions
-from hdfsd.tools.doctor.commands.stop_locks import LockQuestions
+from hdfsd.tools.doctor.commands.doctor import tls_questions
+from hdfsd.tools.doctor.commands.stop_survey import LockQuestions
 from hdfsd.tools.doctor.description import Reply
 from hdfsd.tools.doctor.ensembles import Ensemble
 from hdfsd.tools.doctor.questions import Questions

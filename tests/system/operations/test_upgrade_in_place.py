@@ -16,7 +16,7 @@ from urllib.request import ProxyHandler, build_opener
 
 import pytest
 
-from hdfsd.io.process.installed_files import installed_files
+from hdfsd.io.process.code_copy import installed_files
 from hdfsd.io.process.outdated_processes import outdated_processes
 from tests.conftest import ROOT
 from tests.support.real.ports import free_ports

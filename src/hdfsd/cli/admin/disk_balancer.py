@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing
 from dataclasses import replace
+from decimal import ROUND_HALF_UP, Decimal
 from typing import Any
 
 from hdfsd.base import uris
@@ -20,11 +21,11 @@ from hdfsd.base.command_syntax import Argument, Option, Source, Syntax, one_of
 from hdfsd.base.errors import HdfsdError, IOFault, UsageError
 from hdfsd.base.ids import Address
 from hdfsd.base.texts import plain_text
-from hdfsd.cli.admin import disk_balancer_texts as texts
+from hdfsd.base.units import human_size
 from hdfsd.client.fs.filesystem_types import status_or_none
 from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.datanode.disk_balancer import plan_files
-from hdfsd.datanode.disk_balancer.planner import Disk, Node, plan_moves
+from hdfsd.datanode.disk_balancer.planner import Disk, Move, Node, plan_moves
 from hdfsd.datanode.disk_balancer.progress import Result
 from hdfsd.io.site import configuration_of
 from hdfsd.io.small_files import read_small
@@ -205,7 +206,7 @@ def run_plan(filesystems: FileSystems, values: Values) -> None:
     for file_name, text in files.items():
         filesystem.write(f"{directory}/{file_name}", iter([text.encode()]), False)
     if "-v" in values:
-        print(texts.plan_table(moves))
+        print(plan_table(moves))
     if moves:
         print(f"Writing plan to:\n{typed.rstrip('/')}/{name}.plan.json")
     else:
@@ -296,7 +297,7 @@ def run_report(filesystems: FileSystems, values: Values) -> None:
     if "-node" in values:
         lines = _volumes_report(filesystems, nodes, values["-node"])
     else:
-        lines = texts.top_report(nodes, values.get("-top", ""), DEFAULT_TOP)
+        lines = top_report(nodes, values.get("-top", ""), DEFAULT_TOP)
     print("Processing report command", *lines, "", sep="\n")
 
 
@@ -329,7 +330,7 @@ def _volumes_report(filesystems: FileSystems, nodes: Sequence[Node], typed: str)
         ]
     for matches in found.values():
         for node in matches:
-            lines += texts.node_report(_with_paths(filesystems, node))
+            lines += node_report(_with_paths(filesystems, node))
     return lines
 
 
@@ -340,3 +341,66 @@ RUNNERS: Mapping[str, Callable[[FileSystems, Values], None]] = {
     "-cancel": run_cancel,
     "-report": run_report,
 }
+
+
+# --- the reports, in the formats of Hadoop's tool ---
+
+RULE = "=" * 80
+
+
+def plan_table(moves: Sequence[Move]) -> str:
+    head = f"{'Source Disk':^30}{'Dest.Disk':^30}{'Size':^10}{'Type':^10}"
+    rows = [
+        f"{move.source.path!s:^30} {move.target.path!s:^30}"
+        f" {human_size(move.size_bytes, 1):^10} {move.target.storage_type:^10}"
+        for move in moves
+    ]
+    return "\n".join(["\nPlan :\n", RULE, head, *rows, RULE])
+
+
+def top_report(nodes: Sequence[Node], top: str, default: int) -> list[str]:
+    """Lists the DataNodes with the highest densities. `top` is their number as it was typed. Raises
+    UsageError if that is not positive."""
+    lines = []
+    try:
+        count = integer(top)
+    except UsageError:
+        reason = "Top limit input is not numeric" if top.strip() else "No top limit specified"
+        lines.append(f"{reason}, using default top value {default}.")
+        count = default
+    if count <= 0:
+        raise UsageError("Top limit input should be a positive numeric value")
+    worst = sorted(nodes, key=lambda node: -node.density)[:count]
+    return [
+        *lines,
+        f"Reporting top {len(worst)} DataNode(s) benefiting from running DiskBalancer.",
+        *(f"{rank}/{len(worst)} {_node_line(node)}" for rank, node in enumerate(worst, 1)),
+    ]
+
+
+def node_report(node: Node) -> list[str]:
+    return [_node_line(node), *sorted(map(_disk_line, node.disks)), ""]
+
+
+def _node_line(node: Node) -> str:
+    return (
+        f"{node.host_name}[{node.ip}:{node.ipc_port}] - <{node.uuid}>: {len(node.disks)} volumes"
+        f" with node data density {_rounded(node.density)}."
+    )
+
+
+def _disk_line(disk: Disk) -> str:
+    used, free = (
+        f"{_rounded(size / disk.capacity if disk.capacity else 0)} {name}: {size}/{disk.capacity}"
+        for name, size in (("used", disk.used), ("free", disk.capacity - disk.used))
+    )
+    return (
+        f"[{disk.storage_type}: volume-{disk.path}] - {used}, {free}, isFailed: {disk.failed},"
+        f" isReadOnly: {disk.read_only}, isSkip: {disk.is_skipped},"
+        f" isTransient: {disk.is_transient}."
+    )
+
+
+def _rounded(share: float) -> Decimal:
+    """Rounds like Java's `%.2f`."""
+    return Decimal(repr(share)).quantize(Decimal("0.01"), ROUND_HALF_UP)

@@ -15,8 +15,8 @@ from pathlib import Path
 import numpy as np
 
 from hdfsd.base.errors import CorruptData, StorageError
+from hdfsd.namenode.image import sections
 from hdfsd.namenode.image.sections import MAGIC, ImageReader
-from hdfsd.namenode.image.viewer.decompression import plain
 from hdfsd.namenode.image.viewer.inode_numbers import MakeColumn, MemoryColumn, Numbers
 from hdfsd.tools.console.local_files import mapped
 
@@ -94,3 +94,12 @@ def columns_in(directory: str | None) -> Iterator[MakeColumn]:
         yield lambda: _FileColumn(path / f"column-{numbers()}")
     finally:
         shutil.rmtree(path)
+
+
+# --- decompression ---
+
+
+def plain(reader: ImageReader) -> Iterator[bytes]:
+    """Yields the whole image without compression. Raises CorruptData."""
+    parts = ((name, reader.decompressed(name)) for name in reader.sections)
+    return sections.write(parts, reader.layout_version, sizes=reader.sizes)

@@ -1,4 +1,4 @@
-"""Adapter. Computes a NameNode's page about usage, as its child (daemons.namenode.usage_process).
+"""Adapter. Computes a NameNode's page about usage, as its child (daemons.namenode.daemon).
 
 The arguments are the image, the number of rows in each list, and `on` or `off` for access times.
 The process prints two lines of JSON, the report and the tree, or one line that says why it failed.

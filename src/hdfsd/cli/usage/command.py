@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import json
+import os
 import re
 import sys
 import tempfile
 import time
 from collections.abc import Sequence
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from functools import partial
+from pathlib import Path
 
 from rich.console import Console
 from rich.progress import Progress as Bars
@@ -21,16 +23,18 @@ from hdfsd.base.command_syntax import HELP
 from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.config.web_addresses import url_of
 from hdfsd.base.errors import FileNotFound, UsageError
-from hdfsd.cli.usage.image_choice import earlier_image, is_image, newest_image
+from hdfsd.base.units import parse_duration_ms
 from hdfsd.cli.usage.images import SMALL_BYTES, Image, fetch
 from hdfsd.cli.usage.text import report_text
 from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.io.site import configuration_of
+from hdfsd.namenode.image.sections import MAGIC
 from hdfsd.namenode.image.usage.growth import EarlierUsage
 from hdfsd.namenode.image.usage.inode_table import Progress
 from hdfsd.namenode.image.usage.report import Row, report
 from hdfsd.tools.console.command_lines import USAGE_REPORT
 from hdfsd.tools.console.daemon_calls import http_address, must_be_hdfs
+from hdfsd.tools.console.local_files import images_in
 from hdfsd.tools.console.paths_and_commands import absolute
 from hdfsd.tools.console.valued_options import size_of_option
 
@@ -134,3 +138,52 @@ def _check_order(earlier: Row, later: Row) -> None:
             f"--since needs the older image, but it ends at transaction {earlier['txid']}, and the"
             f" other one at {later['txid']}"
         )
+
+
+# --- the local image that an option means ---
+
+
+def is_image(path: str) -> bool:
+    if os.path.isfile(path):
+        with suppress(OSError), open(path, "rb") as file:
+            return file.read(len(MAGIC)) == MAGIC
+    return False
+
+
+def newest_image(typed: str) -> str:
+    """Returns a file's own path, or the newest image of a directory. Raises UsageError."""
+    if not os.path.isdir(typed):
+        return typed
+    if not (images := _images_in(Path(typed))):
+        raise UsageError(f"{typed} has no file fsimage_TXID: name an image or a name directory")
+    return str(images[0])
+
+
+def earlier_image(typed: str, later: str) -> str:
+    """Returns the image for `--since`. For an age such as 7d, that is the newest image in the
+    directory of `later` that is at least that much older than `later`. Raises UsageError."""
+    if os.path.exists(typed) or not re.fullmatch(r"(\d+\.)?\d[\w :+-]*|yesterday", typed):
+        return newest_image(typed)
+    try:
+        age_s = parse_duration_ms(typed, "d") / 1000
+    except (OverflowError, ValueError):
+        raise UsageError(
+            f"--since {typed}: write an age in whole days or hours, such as 7d or 36h, or name an"
+            " image from `hdfsd dfsadmin -fetchImage`"
+        ) from None
+    if later:
+        newest = Path(newest_image(later))
+        limit_s = newest.stat().st_mtime - age_s
+        for image in _images_in(newest.parent):
+            if image.stat().st_mtime <= limit_s:
+                return str(image)
+    raise UsageError(
+        f"--since {typed}: found no image of that name or age. NameNodes keep only recent ones, so"
+        " run `hdfsd dfsadmin -fetchImage DIR` regularly. Then use `--since DIR/FILE`, or"
+        " `--image DIR --since 7d`"
+    )
+
+
+def _images_in(directory: Path) -> list[Path]:
+    current = directory / "current"
+    return images_in([current if current.is_dir() else directory])

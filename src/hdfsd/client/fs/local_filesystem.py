@@ -10,12 +10,13 @@ import pwd
 import shutil
 import stat
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from typing import BinaryIO
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.client.file_checksum import FileChecksum
 from hdfsd.client.file_reader import WHOLE, Span
-from hdfsd.client.fs import local_checksums, local_trees
+from hdfsd.client.fs import local_checksums
 from hdfsd.client.fs.filesystem_types import (
     Capacity,
     ContentSummary,
@@ -84,7 +85,7 @@ class LocalFileSystem:
 
     def write(self, path: str, chunks: Iterator[bytes], overwrite: bool, mode: int = 0o666) -> None:
         # FileSystem.create creates missing parents, for local files too.
-        local_trees.make_directories(os.path.dirname(path))
+        make_directories(os.path.dirname(path))
         with open(
             path, "wb" if overwrite else "xb", opener=functools.partial(os.open, mode=mode)
         ) as target:
@@ -101,7 +102,7 @@ class LocalFileSystem:
 
     def make_directory(self, path: str, mode: int, with_parents: bool) -> None:
         if with_parents:
-            local_trees.make_directories(path, mode)
+            make_directories(path, mode)
         else:
             os.mkdir(path, mode)
 
@@ -121,7 +122,7 @@ class LocalFileSystem:
         if not os.path.lexists(path):
             return False
         if os.path.isdir(path) and not os.path.islink(path):
-            local_trees.delete_tree(path) if recursive else os.rmdir(path)
+            delete_tree(path) if recursive else os.rmdir(path)
         else:
             os.unlink(path)
             local_checksums.forget(path)
@@ -174,7 +175,7 @@ class LocalFileSystem:
             length = os.stat(path).st_size
             return ContentSummary(length, 1, 0, -1, length, -1)
         length, files, directories = 0, 0, 1
-        for entry in local_trees.entries_below(path):
+        for entry in entries_below(path):
             if os.path.isfile(entry):
                 length, files = length + entry.stat().st_size, files + 1
             else:
@@ -215,3 +216,83 @@ def _group_name(gid: int) -> str:
         return grp.getgrgid(gid).gr_name
     except KeyError:
         return str(gid)
+
+
+# --- local trees ---
+#
+# Works on local trees of any depth, where Python's library would recurse for each level.
+
+_DIRECTORY = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW
+
+
+def make_directories(path: str, mode: int = 0o777) -> None:
+    """Creates a directory and its missing parents. `mode` is only for the last directory."""
+    missing = [path]
+    while not os.path.exists(parent := os.path.dirname(missing[-1])):
+        missing.append(parent)
+    for directory in reversed(missing):
+        try:
+            os.mkdir(directory, mode if directory == path else 0o777)
+        except OSError:
+            if not os.path.isdir(directory):
+                raise
+
+
+def entries_below(path: str) -> Iterator[os.DirEntry[str]]:
+    """Yields everything below a directory, without following links. Directories that the
+    user may not read count as empty."""
+    waiting = [path]
+    while waiting:
+        with suppress(PermissionError), os.scandir(waiting.pop()) as entries:
+            for entry in entries:
+                yield entry
+                if entry.is_dir(follow_symlinks=False):
+                    waiting.append(entry.path)
+
+
+def delete_tree(path: str) -> None:
+    """Deletes a directory with its content, using one descriptor at a time.
+
+    Each step is relative to an open directory, so a link that replaces a directory meanwhile is not
+    followed, and the length of a path does not matter.
+    """
+    names = [path]
+    # For each directory above the open one: its status, and the subdirectories that are left.
+    above: list[tuple[os.stat_result, list[str]]] = []
+    descriptor = os.open(path, _DIRECTORY)
+    try:
+        left = _delete_files(descriptor)
+        while left or above:
+            if left:
+                above.append((os.fstat(descriptor), left))
+                descriptor = _change_to(left[-1], descriptor)
+                names.append(left.pop())
+                left = _delete_files(descriptor)
+            else:
+                status, left = above.pop()
+                descriptor = _change_to("..", descriptor)
+                if not os.path.samestat(status, os.fstat(descriptor)):
+                    raise OSError(0, "The directory was moved while it was being deleted")
+                os.rmdir(names.pop(), dir_fd=descriptor)
+    except OSError as error:
+        name = [error.filename] if isinstance(error.filename, str) else []
+        raise OSError(error.errno, error.strerror, os.path.join(*names, *name)) from None
+    finally:
+        os.close(descriptor)
+    os.rmdir(path)
+
+
+def _change_to(name: str, descriptor: int) -> int:
+    opened = os.open(name, _DIRECTORY, dir_fd=descriptor)
+    os.close(descriptor)
+    return opened
+
+
+def _delete_files(descriptor: int) -> list[str]:
+    """Deletes all entries of a directory except subdirectories, and returns their names."""
+    with os.scandir(descriptor) as entries:
+        kinds = {entry.name: entry.is_dir(follow_symlinks=False) for entry in entries}
+    for name, is_directory in kinds.items():
+        if not is_directory:
+            os.unlink(name, dir_fd=descriptor)
+    return [name for name, is_directory in kinds.items() if is_directory]

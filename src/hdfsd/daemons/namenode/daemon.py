@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 import logging
 import os
-from collections.abc import Mapping, Sequence
+import socket
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
@@ -17,10 +18,12 @@ from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.config.nameservices import local_namenode
 from hdfsd.base.config.protection.security import Role
 from hdfsd.base.config.settings.namenode import NameNodeSettings
-from hdfsd.base.errors import ConfigError
+from hdfsd.base.errors import ConfigError, IOFault
 from hdfsd.base.ports.audit_output import AuditOutput
 from hdfsd.base.ports.http import Handler
 from hdfsd.base.ports.stalls import Stall, Stalls
+from hdfsd.base.storage.expected_mounts import bare_mount_point, record_mounts
+from hdfsd.base.storage.mount_points import Mounts
 from hdfsd.daemons.command_lines import NAMENODE_COPIES, NAMENODE_JOBS, NAMENODE_STARTS, SITE
 from hdfsd.daemons.impersonation import service_authorization_of
 from hdfsd.daemons.namenode.backup import ROLES, run_copy
@@ -35,13 +38,13 @@ from hdfsd.daemons.namenode.edits_location import (
 )
 from hdfsd.daemons.namenode.format import new_cluster_id
 from hdfsd.daemons.namenode.fsck_repairs import FsckRepairs
+from hdfsd.daemons.namenode.host_files import read_host_lists
 from hdfsd.daemons.namenode.import_checkpoint import import_into
-from hdfsd.daemons.namenode.operator_files import operator_files
 from hdfsd.daemons.namenode.overview import Overview
+from hdfsd.daemons.namenode.rack_files import read_rack_source
 from hdfsd.daemons.namenode.readiness_probe import NameNodeProbe
 from hdfsd.daemons.namenode.rolling_upgrade import is_rollback, undo_rolling_upgrade
 from hdfsd.daemons.namenode.upgrade import UpgradeOptions, parse_upgrade_options, upgrade
-from hdfsd.daemons.namenode.usage_process import compute_usage
 from hdfsd.daemons.real_ports import RealPorts, keep_addresses, ports_of, ports_with_conf_page
 from hdfsd.daemons.run_daemon import run_daemon
 from hdfsd.daemons.service_manager import report_status, service_manager
@@ -63,8 +66,12 @@ from hdfsd.daemons.web.webhdfs.datanode_choice import DataNodeChoice
 from hdfsd.daemons.web.webhdfs.direct_listings import DirectListings
 from hdfsd.daemons.web.webhdfs.namenode import WebHdfs
 from hdfsd.failover.calls import RpcClients
+from hdfsd.io.child_module import end_child, start_child
+from hdfsd.io.daemon_threads import in_daemon_thread
 from hdfsd.io.default_directories import refuse_two_defaults
 from hdfsd.io.files.disk import RealDisk
+from hdfsd.io.java_addresses import host_name
+from hdfsd.io.java_properties import java_properties
 from hdfsd.io.process.audit_log import open_audit_log, with_audit_properties
 from hdfsd.io.process.forked_writer import ForkingSnapshotWriter
 from hdfsd.io.process.heartbeat import HeartbeatSender
@@ -385,3 +392,62 @@ def main(arguments: Sequence[str]) -> int:
             ),
             "NameNode",
         )
+
+
+# --- the administrator's files: lists of DataNodes, and the log directory ---
+
+
+def operator_files(read_configuration: Callable[[], Configuration]) -> OperatorFiles:
+    """Returns access to these files. `read_configuration` rereads the site files, which may name
+    other lists by now."""
+    return OperatorFiles(
+        lambda: read_host_lists(read_configuration()),
+        write_report,
+        read_configuration,
+        lambda: read_rack_source(read_configuration()),
+        has_name=lambda ip: is_local_host(ip) or host_name(ip) != ip,
+        in_thread=in_daemon_thread,
+        mounts=Mounts(bare_mount_point, record_mounts),
+    )
+
+
+def write_report(name: str, lines: Sequence[str]) -> None:
+    """Replaces a file in the log directory. Raises IOFault or OSError."""
+    directory = java_properties(os.environ).get("hadoop.log.dir")
+    if directory is None:
+        raise IOFault(f"{name} can't be written: set HADOOP_LOG_DIR for this NameNode")
+    path = os.path.join(directory, name)
+    partial = f"{path}.part"
+    with open(partial, "w", encoding="utf-8", errors="surrogateescape") as file:
+        file.writelines(f"{line}\n" for line in lines)
+    os.replace(partial, path)
+
+
+# --- the child process that computes the usage of an image ---
+#
+# The child is a new program and no fork, so it shares nothing with the NameNode. It reads the image
+# as columns and builds no namespace.
+
+MODULE = "hdfsd.cli.usage.child"
+OUTPUT_BYTES_MAX = 1 << 26
+PAGE_ROWS = 10
+
+
+async def compute_usage(settings: NameNodeSettings, path: str) -> list[bytes]:
+    """Returns the lines that the child prints. Raises OSError, or ValueError if they are too
+    long. The child ends if the caller is cancelled."""
+    limit = max(PAGE_ROWS, settings.usage_metrics_top)
+    access_times = "on" if settings.limits.access_time_precision_ms > 0 else "off"
+    ours, theirs = socket.socketpair()
+    with theirs:
+        reader, writer = await asyncio.open_connection(sock=ours, limit=OUTPUT_BYTES_MAX)
+        try:
+            pid = start_child(MODULE, theirs, 1, path, str(limit), access_times)
+        except OSError:
+            writer.close()
+            raise
+    try:
+        return [line async for line in reader]
+    finally:
+        writer.close()
+        end_child(pid)

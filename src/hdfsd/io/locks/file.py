@@ -26,7 +26,6 @@ from pathlib import Path
 from hdfsd.base.errors import ConnectFailed, CorruptData, HdfsdError, OutcomeUnknown, StorageError
 from hdfsd.base.ports.coordination import Breadcrumb, LockView, SessionState
 from hdfsd.io.files.worker import Worker
-from hdfsd.io.locks.file_renewals import last_renewal, renew
 from hdfsd.protocol.transfer.threads import AnyThread, start_thread
 
 log = logging.getLogger(__name__)
@@ -349,3 +348,36 @@ def _report(loop: asyncio.AbstractEventLoop, changed: Callable[[], None]) -> Non
         loop.call_soon_threadsafe(changed)
     except RuntimeError:
         log.debug("the event loop is closed: a change of the lock is not reported")
+
+
+# --- the holder's signs of life, without which it loses the lock (R8) ---
+#
+# The holder's event loop renews a file beside the lock. The file names the holder by the inode and
+# the time of the lock, so a holder of an earlier release, which renews nothing, is never replaced.
+
+RENEWAL_NAME = "renewal"
+RENEWAL_BYTES = 80
+
+
+def renew(directory: Path, lock: os.stat_result) -> None:
+    """Records that the holder of this lock is alive. A holder that can't do so loses the lock."""
+    text = f"{_holder(lock)}{time.monotonic_ns()}".ljust(RENEWAL_BYTES)
+    with suppress(OSError):
+        descriptor = os.open(directory / RENEWAL_NAME, os.O_WRONLY | os.O_CREAT, 0o644)
+        try:
+            os.pwrite(descriptor, text.encode(), 0)
+        finally:
+            os.close(descriptor)
+
+
+def last_renewal(directory: Path, lock: os.stat_result) -> str | None:
+    """Returns a text that changes with each renewal, or None if this holder has made none."""
+    try:
+        text = (directory / RENEWAL_NAME).read_text("latin-1")
+    except OSError:
+        return None
+    return text if text.startswith(_holder(lock)) else None
+
+
+def _holder(lock: os.stat_result) -> str:
+    return f"{lock.st_ino} {lock.st_mtime_ns} "

@@ -8,10 +8,11 @@ from collections.abc import Mapping, Sequence
 from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.config.protection.groups import GroupMapping, Kind, asks_only_machine
 from hdfsd.base.errors import ConfigError
+from hdfsd.base.ports.clock import Clock
 from hdfsd.base.ports.groups import UNKNOWN_GROUPS, Groups
 from hdfsd.io.clock import RealClock
-from hdfsd.io.security.group_cache import CachedGroups
 from hdfsd.io.security.groups import LOOKUPS_MAX, UnixGroups, groups_for, parse_overrides
+from hdfsd.protocol.rpc.access.group_cache import GroupCache
 
 log = logging.getLogger(__name__)
 
@@ -90,3 +91,26 @@ class _Unusable:
 
     async def of(self, user: str) -> tuple[str, ...]:
         raise OSError(self._reason)
+
+
+# --- the cache of daemons other than the NameNode ---
+
+
+class CachedGroups:
+    """The implementation of ports.groups.Groups that remembers the answers of another one."""
+
+    def __init__(self, source: Groups, clock: Clock, *, known_ms: int, unknown_ms: int) -> None:
+        """An answer is fresh for `known_ms`, or for `unknown_ms` if it has no groups."""
+        self._cache = GroupCache[tuple[str, ...]](
+            source, clock, lambda _, groups: groups, known_ms=known_ms, unknown_ms=unknown_ms
+        )
+
+    async def of(self, user: str) -> tuple[str, ...]:
+        while True:
+            if (waiting := self._cache.look_up(user)) is not None:
+                await waiting
+            found = self._cache.answers.get(user)
+            if isinstance(found, OSError):
+                raise type(found)(str(found))
+            if found is not None:  # Otherwise a flood of other users has displaced the answer.
+                return found

@@ -1,4 +1,5 @@
-"""Driver. Periodic work of a NameNode: blocks, leases, disk space. It makes no decisions.
+"""Driver. Periodic work of a NameNode: blocks, DataNodes, caching, leases, disk space. It makes no
+decisions.
 
 After a failover, a lease recovery drops an unreported block only after a new full report of every
 DataNode. These reports are requested 10 s after the NameNode has become active.
@@ -11,18 +12,17 @@ import logging
 from collections.abc import Callable, Generator, Mapping
 
 from hdfsd.base.config.settings.namenode import NameNodeSettings
-from hdfsd.base.errors import RemoteFault
-from hdfsd.base.ids import InodeId
+from hdfsd.base.errors import RemoteFault, one_error
+from hdfsd.base.ids import Address, InodeId
 from hdfsd.base.ports.clock import Clock
 from hdfsd.base.ports.disk import Disk
 from hdfsd.base.ports.network import Network
 from hdfsd.base.priorities import Job, Priority, steps_while
-from hdfsd.namenode.background.cache_monitor import CacheMonitor
-from hdfsd.namenode.background.datanode_watch import watch_datanodes
 from hdfsd.namenode.background.file_keys import FileKeys, MakeProvider
 from hdfsd.namenode.background.lazy_persist_scrubber import scrub_regularly
 from hdfsd.namenode.background.reencrypter import Reencrypter
 from hdfsd.namenode.background.trash_emptier import TrashEmptier
+from hdfsd.namenode.blocks.datanodes import DataNode
 from hdfsd.namenode.blocks.events import LEASE_EXPIRED, LEASE_KEPT
 from hdfsd.namenode.calls.event_log import log_events, note_lease_recovery
 from hdfsd.namenode.history.discarded_history import cut_grown_replicas
@@ -31,6 +31,7 @@ from hdfsd.namenode.namespace.state.tree import Namespace
 from hdfsd.namenode.state.background_work import run_in_steps, run_rounds
 from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
+from hdfsd.protocol.transfer.probes import answers
 
 log = logging.getLogger(__name__)
 
@@ -287,3 +288,70 @@ class Monitors:
 
 def _log_cut(path: str) -> None:
     log.warning("the restore has undone appends to %r", path)
+
+
+# --- caching ---
+#
+# Orders DataNodes to cache the files that the cache directives name, while this NameNode is active.
+
+GATHER_S = 0.5
+"""Changes that follow each other within this time share a scan."""
+SAFE_MODE_POLL_S = 1.0
+
+
+class CacheMonitor:
+    def __init__(self, state: NameNodeState, clock: Clock) -> None:
+        self._state = state
+        self._clock = clock
+
+    async def run(self) -> None:
+        """Scans after each change, and at regular intervals, because files come and go. Runs until
+        cancelled."""
+        caching, has_changed = self._state.caching, asyncio.Event()
+        caching.start(has_changed.set)
+        try:
+            while True:
+                interval_s = caching.settings.scan_interval_ms / 1000
+                if self._state.blocks.safe_mode.active:
+                    interval_s = SAFE_MODE_POLL_S  # DataNodes get no commands now.
+                else:
+                    work = caching.scan(self._clock.wall_ms(), assigns=True)
+                    await run_in_steps(work, self._state, Priority.HOUSEKEEPING)
+                try:
+                    async with asyncio.timeout(interval_s):
+                        await has_changed.wait()
+                except TimeoutError:
+                    continue
+                await asyncio.sleep(GATHER_S)
+                has_changed.clear()
+        finally:
+            caching.stop()
+
+
+# --- the checks of blocks.manager_parts.suspicion, and the probes that they ask for ---
+
+LATE_MS = 250
+"""The NameNode counts as stalled while a check is overdue by more than this (P26)."""
+
+
+async def watch_datanodes(state: NameNodeState, clock: Clock, network: Network) -> None:
+    """Runs until cancelled, in every HA state: a standby must know a lost DataNode by the time that
+    it takes over."""
+    suspicion, stalls = state.blocks.suspicion, state.blocks.datanodes.stalls
+
+    async def probe(node: DataNode) -> None:
+        address = Address(node.ip, node.ipc_port)
+        accepted = await answers(network, address, suspicion.probe_ms, in_process=False)
+        suspicion.probed(node, clock.now_ms(), accepted=accepted)
+
+    with one_error():
+        async with asyncio.TaskGroup() as probes:
+            while True:
+                stalls.begin(clock.now_ms() + suspicion.check_ms + LATE_MS)
+                try:
+                    await asyncio.sleep(suspicion.check_ms / 1000)
+                    for node in suspicion.check(clock.now_ms()):
+                        probes.create_task(probe(node))
+                    log_events(state, clock.now_ms())
+                finally:
+                    stalls.end(clock.now_ms())

@@ -13,18 +13,26 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
 from hdfsd.base.config.settings.backup import BackupSettings
-from hdfsd.base.errors import LinkError, RemoteFault, StorageError, one_error
-from hdfsd.base.ids import TxId
+from hdfsd.base.errors import (
+    IncorrectVersion,
+    LinkError,
+    RemoteFault,
+    StorageError,
+    UnregisteredNode,
+    Unsupported,
+    one_error,
+)
+from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
 from hdfsd.base.ports.forked_writer import SnapshotWriter, WrittenFile
 from hdfsd.base.ports.groups import Groups
 from hdfsd.base.ports.http import Handler
 from hdfsd.base.ports.network import Listener
 from hdfsd.base.ports.process import ProcessPorts
+from hdfsd.journal.editlog.frames import Run
 from hdfsd.namenode.background.image_saver import Images
 from hdfsd.namenode.background.loader import load_with_settings
 from hdfsd.namenode.background.monitors import Monitors
 from hdfsd.namenode.backupnode.follower import Follower, apply_contiguous
-from hdfsd.namenode.backupnode.journal_service import JournalService
 from hdfsd.namenode.backupnode.missing_edits import MissingEdits
 from hdfsd.namenode.backupnode.namenode_link import NameNodeLink
 from hdfsd.namenode.backupnode.registration import Rejected
@@ -33,6 +41,7 @@ from hdfsd.namenode.backupnode.storage import NodeStorage
 from hdfsd.namenode.backupnode.stream_position import Phase
 from hdfsd.namenode.backupnode.subscription import Subscription
 from hdfsd.namenode.calls.delegation_tokens import DelegationTokens
+from hdfsd.namenode.calls.handler_context import HandlerContext
 from hdfsd.namenode.calls.principals import Principals
 from hdfsd.namenode.edits.local_edits import LocalEdits
 from hdfsd.namenode.rpc_servers import find_callers, handler_context, start_servers
@@ -45,7 +54,9 @@ from hdfsd.namenode.state.allowed_calls import HAState
 from hdfsd.namenode.state.background_work import repeat
 from hdfsd.namenode.state.tasks import Tasks
 from hdfsd.protocol.rpc.policy import CallPolicy, Stages
-from hdfsd.protocol.rpc.server import RpcServer
+from hdfsd.protocol.rpc.server import Call, RpcServer
+from hdfsd.protocol.wire.integers import int32
+from hdfsd.protocol.wire.messages import journal as messages
 from hdfsd.protocol.wire.services import (
     CLIENT_PROTOCOL,
     GET_USER_MAPPINGS_PROTOCOL,
@@ -267,3 +278,49 @@ class _ThawingWriter:
 
     async def look(self, check: Callable[[], None]) -> None:
         await self._writer.look(check)
+
+
+# --- the calls by which a NameNode streams its edits to this BackupNode ---
+
+
+class JournalService:
+    """The handlers of org.apache.hadoop.hdfs.server.protocol.JournalProtocol."""
+
+    def __init__(self, context: HandlerContext, follower: Follower) -> None:
+        self._context = context
+        self._follower = follower
+
+    async def start_log_segment(
+        self, request: messages.StartLogSegmentRequestProto, call: Call
+    ) -> messages.StartLogSegmentResponseProto:
+        self._verify(request.journalInfo, call)
+        await self._follower.start_segment(TxId(request.txid))
+        return messages.StartLogSegmentResponseProto()
+
+    async def journal(
+        self, request: messages.JournalRequestProto, call: Call
+    ) -> messages.JournalResponseProto:
+        self._verify(request.journalInfo, call)
+        run = Run(TxId(request.firstTxnId), request.numTxns, request.records)
+        await self._follower.write(run)
+        return messages.JournalResponseProto()
+
+    def fence(self, request: messages.FenceRequestProto, call: Call) -> messages.FenceResponseProto:
+        log.info("Fenced by %s with epoch %d", request.fencerInfo, request.epoch)
+        raise Unsupported("BackupNode does not support fence")
+
+    def _verify(self, info: messages.JournalInfoProto, call: Call) -> None:
+        """Checks that the call comes from our NameNode. Hadoop's BackupNode accepts any caller."""
+        self._context.require_superuser(call.caller, "journal")
+        layout, ours = int32(info.layoutVersion), self._context.state.info.storage
+        if layout != NAMENODE_LAYOUT_VERSION:
+            raise IncorrectVersion(
+                f"Unexpected version of data node. Reported: {layout}. "
+                f"Expecting = {NAMENODE_LAYOUT_VERSION}."
+            )
+        if (int32(info.namespaceID), info.clusterID) != (ours.namespace_id, ours.cluster_id):
+            raise UnregisteredNode(
+                f"Unregistered server: the journal belongs to namespace {int32(info.namespaceID)}"
+                f" in cluster {info.clusterID}, but this BackupNode to {ours.namespace_id} in"
+                f" {ours.cluster_id}"
+            )

@@ -5,7 +5,8 @@ Source of the checks and texts: NamenodeFsck.collectFileSummary and collectBlock
 
 from __future__ import annotations
 
-from collections.abc import Generator, Sequence
+from collections import Counter
+from collections.abc import Generator, Iterable, Sequence
 from dataclasses import dataclass, field
 
 from hdfsd.base.ids import Block, BlockId
@@ -14,12 +15,17 @@ from hdfsd.namenode.blocks.manager import BlockManager
 from hdfsd.namenode.blocks.rack_copies import copy_to_another_rack
 from hdfsd.namenode.fsck.options import FsckOptions
 from hdfsd.namenode.fsck.replicas import Replicas, ReplicaStates, storage_type_name
-from hdfsd.namenode.fsck.storage_summary import StorageSummary
 from hdfsd.namenode.fsck.totals import Totals
 from hdfsd.namenode.fsck.tree_walk import Found
 from hdfsd.namenode.namespace.state.attributes import default_policy, striping
-from hdfsd.namenode.namespace.state.tables.storage_policy import STRIPING_POLICY_IDS
+from hdfsd.namenode.namespace.state.tables.storage_policy import (
+    HOT_ID,
+    ORDINAL_OF_TYPE,
+    STORAGE_TYPE_NAMES,
+    STRIPING_POLICY_IDS,
+)
 from hdfsd.namenode.namespace.state.tree import Namespace
+from hdfsd.protocol.wire.storage_policies import POLICIES, POLICY_BY_ID, BlockStoragePolicy
 
 FILE_WORK, QUICK_BLOCK_WORK, BLOCK_WORK, UNIT_WORK = 5, 2, 25, 10
 LEVELS_PER_WORK = 8
@@ -279,3 +285,61 @@ def _located(blocks: tuple[Block, ...], size: int) -> tuple[Block, ...]:
         if position >= size:
             return blocks[:count]
     return blocks
+
+
+# --- storage types ---
+#
+# Counts blocks by their storage types, and compares those with their storage policies
+# (StoragePolicySummary).
+
+_HEADER = "Storage Policy                  # of blocks       % of blocks\n"
+_REFUSED_HEADER = (
+    "Storage Policy                  Specified Storage Policy      # of blocks       % of blocks\n"
+)
+
+
+class StorageSummary:
+    def __init__(self) -> None:
+        self._counts: Counter[tuple[tuple[int, ...], int]] = Counter()
+        """The number of blocks by the sorted storage types of their replicas and the wanted
+        policy."""
+
+    def add(self, storage_types: Iterable[str], policy_id: int) -> None:
+        """Counts a block with replicas on these types of storage. `policy_id` is 0 if no policy is
+        set."""
+        types = tuple(sorted(map(STORAGE_TYPE_NAMES.index, storage_types)))
+        self._counts[types, policy_id or HOT_ID] += 1
+
+    def text(self) -> str:
+        total = self._counts.total()
+        satisfied, refused = [], []
+        for (types, policy_id), count in self._counts.most_common():
+            wanted, found = POLICY_BY_ID[policy_id], _policy_of(types)
+            name = _allocation(types) + (f"({found.name})" if found is not None else "")
+            share = f"{count / total * 100:.4f}%"
+            if found is wanted:
+                satisfied.append(f"{name:<25} {count:>10}  {share:>20}\n")
+            else:
+                refused.append(f"{name:<35} {wanted.name:<20} {count:>10}  {share:>20}\n")
+        text = f"\nBlocks satisfying the specified storage policy:\n{_HEADER}{''.join(satisfied)}"
+        if not refused:
+            return f"{text}\nAll blocks satisfy specified storage policy.\n"
+        title = "\nBlocks NOT satisfying the specified storage policy:\n"
+        return f"{text}{title}{_REFUSED_HEADER}{''.join(refused)}"
+
+
+def _policy_of(types: tuple[int, ...]) -> BlockStoragePolicy | None:
+    """Returns the policy that would choose these storage types."""
+    for policy in reversed(POLICIES):
+        wanted = tuple(sorted(ORDINAL_OF_TYPE[each] for each in policy.storage_types))
+        further = types[len(wanted) :]
+        if types[: len(wanted)] == wanted and all(each == wanted[-1] for each in further):
+            return policy
+    return None
+
+
+def _allocation(types: tuple[int, ...]) -> str:
+    """Formats storage types with their counts, like `SSD:1,DISK:2`."""
+    return ",".join(
+        f"{STORAGE_TYPE_NAMES[kind]}:{count}" for kind, count in sorted(Counter(types).items())
+    )

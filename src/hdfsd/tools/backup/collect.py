@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import os
-from collections.abc import AsyncGenerator, AsyncIterator
+from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from contextlib import AsyncExitStack, aclosing, suppress
 from dataclasses import dataclass, replace
 
@@ -26,8 +26,9 @@ from hdfsd.base.errors import (
     RemoteFault,
     SafeModeFault,
 )
-from hdfsd.base.ids import NamespaceInfo, TxId
+from hdfsd.base.ids import Address, NamespaceInfo, TxId
 from hdfsd.base.ports.journal import EditsChunk, JournalReader
+from hdfsd.base.ports.process import ProcessPorts
 from hdfsd.base.storage.name_version import VERSION
 from hdfsd.base.storage.upgrade_states import CURRENT
 from hdfsd.daemons.real_ports import RealPorts, journal_reader_login, ports_of
@@ -39,8 +40,11 @@ from hdfsd.namenode.history.image_history import history_in
 from hdfsd.namenode.history.same_history import require_history_of
 from hdfsd.namenode.secondary.primary import PrimaryNameNode, image_query, segment_query
 from hdfsd.namenode.secondary.signature import Segment
+from hdfsd.protocol.rpc.calling.client import RpcClient
+from hdfsd.protocol.wire.extension_ids import COPY_ON_TRUNCATE
+from hdfsd.protocol.wire.messages import generic_refresh
+from hdfsd.protocol.wire.services import GENERIC_REFRESH_PROTOCOL
 from hdfsd.tools.backup.folder import BackupWriter
-from hdfsd.tools.backup.growing_blocks import ask_for_promise
 from hdfsd.tools.backup.manifest import SavedNamespace
 
 CALL_MS = 20_000
@@ -259,3 +263,40 @@ async def _store(
     if waiting:
         flush()
     return replace(saved, segments=tuple(segments))
+
+
+# --- the NameNodes' promise that the blocks of a backup only grow from now on ---
+
+
+async def ask_for_promise(namenodes: Sequence[Address], ports: ProcessPorts, user: str) -> int:
+    """Returns the backup's `appends_end`, which is 0 if a NameNode may truncate in place. Only the
+    first promise needs an answer from every NameNode."""
+
+    async def ask_all(*words: str) -> list[int]:
+        answers = [await _ask(address, words, ports, user) for address in namenodes]
+        return [answer for answer in answers if answer is not None]
+
+    try:
+        answers = await ask_all()
+        if len(answers) == len(namenodes) and not any(answers):
+            answers = await ask_all("begin")
+    except RemoteFault:
+        return 0
+    return max(answers, default=0)
+
+
+async def _ask(
+    address: Address, words: Sequence[str], ports: ProcessPorts, user: str
+) -> int | None:
+    """Returns None for a NameNode that is down. Raises RemoteFault for Hadoop's or an older one."""
+    request = generic_refresh.GenericRefreshRequestProto(identifier=COPY_ON_TRUNCATE, args=words)
+    client = RpcClient(ports.network, address, GENERIC_REFRESH_PROTOCOL, user=user, dice=ports.dice)
+    try:
+        (answer,) = (await client.call("refresh", request, deadline_ms=CALL_MS)).responses
+    except LinkError:
+        return None
+    finally:
+        await client.close()
+    if answer.exitStatus:
+        raise RemoteFault(answer.userMessage)
+    return int(answer.userMessage)

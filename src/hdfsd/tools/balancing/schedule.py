@@ -6,12 +6,13 @@ that a DataNode gets at a time grows with each success, and shrinks to what it h
 
 from __future__ import annotations
 
-from collections import OrderedDict, defaultdict
+from collections import Counter, OrderedDict, defaultdict
 from dataclasses import dataclass
 from enum import Enum, auto
 
+from hdfsd.base.config.replicas.placement import PlacementPolicy
+from hdfsd.namenode.blocks.placement.verdict import may_move, place_of
 from hdfsd.tools.balancing.cluster_view import Group, LocatedBlock, Move, Replica
-from hdfsd.tools.balancing.move_safety import is_safe
 from hdfsd.tools.balancing.settings import MoveSettings
 
 FIRST_LIMIT = 4
@@ -165,3 +166,22 @@ class Schedule:
 def _shift(move: Move, size_bytes: int) -> None:
     move.source.add(-size_bytes)
     move.target.add(size_bytes)
+
+
+# --- the safety of a block ---
+
+
+def is_safe(move: Move, policy: PlacementPolicy) -> bool:
+    """Returns whether the block would stay on as many DataNodes, racks and upgrade domains. The
+    loss of one rack must also cost a block group no more units than it could before."""
+    if move.is_local:
+        return True
+    holders = [replica.group for replica in move.block.replicas]
+    if any(holder.uuid == move.target.uuid for holder in holders):
+        return False
+    if move.block.is_striped and move.source.rack != move.target.rack:
+        units = Counter(holder.rack for holder in holders)
+        if units[move.target.rack] == max(units.values()):
+            return False
+    places = [place_of(holder.node) for holder in holders]
+    return may_move(policy, places, place_of(move.source.node), place_of(move.target.node))

@@ -3,24 +3,27 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 
-from hdfsd.base.errors import AccessControl, FileAlreadyExists, NoSuchMethod, SnapshotFault
+from hdfsd.base.errors import AccessControl, FileAlreadyExists, IOFault, NoSuchMethod, SnapshotFault
 from hdfsd.client.fs import snapshot_trash
 from hdfsd.client.fs.zones import zone_of
 from hdfsd.protocol.wire.messages import client_namenode
 from hdfsd.tools.copying.aliases import overlap_of
-from hdfsd.tools.copying.places import Place, snapshots_of
+from hdfsd.tools.copying.changes import Changes
+from hdfsd.tools.copying.places import Place, snapshots_of, status_at
 from hdfsd.tools.copying.rules import Rules
+from hdfsd.tools.mirror.audit import have_same_attributes
 from hdfsd.tools.mirror.direction import Side, continued_state, reversed_state
+from hdfsd.tools.mirror.growing import have_same_beginning
 from hdfsd.tools.mirror.lock import Lock
 from hdfsd.tools.mirror.nesting import allow_snapshots
+from hdfsd.tools.mirror.open_files import open_files_in
 from hdfsd.tools.mirror.records import Records
-from hdfsd.tools.mirror.state import NeedsOperator, State
-from hdfsd.tools.mirror.target import Target, now_ms
-from hdfsd.tools.mirror.way_back import turn_around
+from hdfsd.tools.mirror.state import NeedsOperator, State, Step
+from hdfsd.tools.mirror.target import CANDIDATE, Target, now_ms
 
 ZONE_TRASH = ".Trash"
 """The empty directory that every new encryption zone has. A new target may contain it."""
@@ -150,3 +153,62 @@ def _is_raw(source: Place, place: Place) -> bool:
             f" {place} a zone first"
         )
     return True
+
+
+# --- what a former source would lose as the target of a reversed mirror ---
+
+
+def turn_around(
+    source: Place, target: Target, say: Callable[[str], None], *, discards: bool
+) -> frozenset[str]:
+    """Lists what the target has beyond the snapshot that `source` was promoted with, and returns
+    the modified files among it. Without `discards`, any loss raises NeedsOperator."""
+    last = target.state.last
+    # The two sides may have different parts of these files. The first round compares them.
+    growing = Records(source).open_files(last)
+    target.records.save_open_files(last, growing)
+    writing = open_files_in(target.place)
+    lost = _losses(source, target, {*growing, *writing})
+    if writing and not lost:
+        # The other side has all bytes of these files, unless a writer adds some meanwhile.
+        lost = _losses(source, target, {*growing, *target.close_files()})
+        writing = frozenset()
+    if not lost:
+        # The closing of a file is no loss, but the next round would take it for a foreign change.
+        target.save(pending=last, step=Step.COMMIT)
+        target.commit()
+        return frozenset()
+    target.delete_snapshots(target.place, [CANDIDATE])
+    say(f"{target.place} would lose these changes, which came after {last}:")
+    lines = replace(lost, modified=lost.modified - writing).lines()
+    for line in (*lines, *(f"open {path}" for path in sorted(writing & lost.modified))):
+        say(f"  {line}")
+    if not discards:
+        raise NeedsOperator(
+            "nothing was undone. --discard-changes saves these changes in a snapshot, undoes them"
+            " and starts the mirror"
+        )
+    return lost.modified
+
+
+def _losses(source: Place, target: Target, written: Collection[str]) -> Changes:
+    """Takes a temporary snapshot of the target, and returns its changes since the last complete
+    one. The `written` files were open since then, and count if the source lacks their bytes."""
+    found, last, top = target.all_changes(), target.state.last, target.stored(target.place)
+    before, after = top.in_snapshot(last), top.in_snapshot(CANDIDATE)
+    promoted = target.stored(source).in_snapshot(last)
+    kept = {path for path in written if _is_kept(top / path, before / path, promoted / path)}
+    present = {path for path in map(found.later, written) if status_at(after / path)}
+    return replace(found, modified=(found.modified | present) - kept)
+
+
+def _is_kept(file: Place, saved: Place, copy: Place) -> bool:
+    """Returns whether a file has only grown since it was saved, by bytes that its copy has too."""
+    status, old, copied = map(status_at, (file, saved, copy))
+    if not (status and old and copied) or status.is_directory or status.file_id != old.file_id:
+        return False
+    with suppress(IOFault):  # After a power failure, only its recovery tells a file's length.
+        length = file.handle.readable_length(status)
+        if length >= old.length and have_same_attributes(file, status, copy, copied):
+            return have_same_beginning(file, copy, length)
+    return False

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.errors import UsageError
-from hdfsd.cli.admin.disk_balancer_texts import node_report, plan_table, top_report
+from hdfsd.cli.admin.disk_balancer import node_report, plan_table, top_report
 from hdfsd.datanode.disk_balancer.planner import Disk, Node, plan_moves
 
 DISKS = [Disk("a", "DISK", 8192, 1024, "/a/"), Disk("b", "DISK", 8192, 5120, "/b/")]

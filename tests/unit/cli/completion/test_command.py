@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.errors import ConnectFailed
-from hdfsd.cli.completion import path_candidates
+from hdfsd.cli.completion import sources
 from hdfsd.cli.completion import sources as completion_sources
 from hdfsd.cli.completion.command import candidates, main, syntax_of
 from hdfsd.cli.main import COMMANDS
@@ -144,7 +144,7 @@ def test_paths_of_a_cluster(cluster: DaemonCalls, monkeypatch: pytest.MonkeyPatc
     assert words(f"dfs {options} -ls hdfs://ns/o") == ["hdfs://ns/other"]
     assert words(f"dfs {options} -ls hdfs://n") == []
     assert words(f"storagepolicies {options} -getStoragePolicy -path /ot") == ["/other"]
-    monkeypatch.setattr(path_candidates, "CANDIDATES_MAX", 2)
+    monkeypatch.setattr(sources, "CANDIDATES_MAX", 2)
     assert words(f"dfs {options} -ls /data") == ["/data/", "/data1", "/data…"]
     cluster.answers["getListing"] = ConnectFailed("refused")
     assert words(f"dfs {options} -ls /") == []

@@ -15,8 +15,7 @@ from hdfsd.base.errors import StorageError
 from hdfsd.base.ids import NamespaceInfo
 from hdfsd.datanode.disk_balancer.executor import DiskBalancer
 from hdfsd.datanode.transfer.port_pools import PortPool
-from hdfsd.datanode.upkeep.locked_memory import whole_pages
-from hdfsd.datanode.upkeep.locked_replicas import CacheTotals, LockedReplicas
+from hdfsd.datanode.upkeep.locked_replicas import CacheTotals, LockedReplicas, whole_pages
 from hdfsd.datanode.upkeep.volume_changes import VolumeChanges
 from hdfsd.io.files.disk import RealDisk
 from hdfsd.protocol.wire.packets import Status

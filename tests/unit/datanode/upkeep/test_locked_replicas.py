@@ -18,8 +18,12 @@ from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.replica_cache import NoCache
 from hdfsd.datanode.short_circuit.slots import SEGMENT_BYTES, SegmentId, SlotId, Slots
 from hdfsd.datanode.upkeep import locked_replicas
-from hdfsd.datanode.upkeep.locked_memory import PAGE_BYTES, whole_pages
-from hdfsd.datanode.upkeep.locked_replicas import LockedReplicas, open_cache
+from hdfsd.datanode.upkeep.locked_replicas import (
+    PAGE_BYTES,
+    LockedReplicas,
+    open_cache,
+    whole_pages,
+)
 from tests.support.waiting import wait_for
 
 ID = BlockId(1073741825)

@@ -11,8 +11,7 @@ from pathlib import Path
 import pytest
 
 from hdfsd.io.child_module import end_child, start_child
-from hdfsd.io.process.code_copy import _held_copy
-from hdfsd.io.process.installed_files import InstalledFile
+from hdfsd.io.process.code_copy import InstalledFile, _held_copy
 
 PROGRAM = """
 import os, shutil

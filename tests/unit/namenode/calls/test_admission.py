@@ -10,7 +10,7 @@ import pytest
 
 from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import IncorrectVersion
-from hdfsd.daemons.namenode.operator_files import operator_files
+from hdfsd.daemons.namenode.daemon import operator_files
 from hdfsd.namenode.calls.admission import Admission
 from hdfsd.namenode.services.datanode import DatanodeService
 from hdfsd.protocol.wire.messages import datanode

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from hdfsd.namenode.background.cache_monitor import CacheMonitor
+from hdfsd.namenode.background.monitors import CacheMonitor
 from simulator.ports.world import SimWorld
 from tests.unit.namenode.services.test_client_caching import CachingRig
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Mapping
+from itertools import islice
 from typing import Any
 
 from prometheus_client.core import (
@@ -20,7 +21,6 @@ from prometheus_client.registry import Collector
 
 from hdfsd.base.ports.clock import Clock
 from hdfsd.daemons.web.daemons.edits_transfer import GET_JOURNAL, EditsTransfer
-from hdfsd.daemons.web.daemons.journal_segments import segment_attributes
 from hdfsd.daemons.web.metrics.beans import VERSIONS, Attributes, Bean
 from hdfsd.daemons.web.metrics.common_beans import CommonBeans
 from hdfsd.daemons.web.metrics.monitoring import monitoring_routes
@@ -230,3 +230,33 @@ class _Collected(Collector):
             buckets.append(("+Inf", float(journal.metrics.syncs)))
             family.add_metric([journal_id], buckets, journal.metrics.syncs_micros / 1e6)
         return family
+
+
+# --- what a journal has stored ---
+
+SEGMENTS_MAX = 20
+"""The number of newest segments that are shown; a journal may have thousands."""
+
+
+def segment_attributes(journal: HostedJournal) -> dict[str, Any]:
+    """Returns the attributes that list a journal's segments. `LastTxId` is null in a segment
+    without a transaction."""
+    segments = journal.acceptor.state.segments if journal.is_open else {}
+    newest = islice(reversed(segments), SEGMENTS_MAX)
+    damaged = journal.acceptor.state.damaged if journal.is_open else []
+    return {
+        "Directory": journal.store.root,
+        "SegmentCount": len(segments),
+        "Segments": [
+            {
+                "FirstTxId": first,
+                "LastTxId": segments[first].last_txid,
+                "InProgress": not segments[first].finalized,
+            }
+            for first in newest
+        ],
+        "Damaged": [
+            {"FirstTxId": one.first_txid, "InProgress": not one.finalized, "Cause": one.damage}
+            for one in damaged[-SEGMENTS_MAX:]
+        ],
+    }

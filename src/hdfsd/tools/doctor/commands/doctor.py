@@ -7,11 +7,14 @@ from __future__ import annotations
 
 import asyncio
 import json
+import logging
+import ssl
 import sys
 from collections import Counter
-from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 import uvloop
 
@@ -20,9 +23,22 @@ from hdfsd.base.command_parser import Types, parse_line
 from hdfsd.base.command_syntax import HELP
 from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.config.nameservices import BookKeeperAddress
-from hdfsd.base.errors import ConfigError, HdfsdError, UsageError
+from hdfsd.base.config.settings.failover import FailoverSettings
+from hdfsd.base.config.settings.locks import LeaseSettings, lease_settings
+from hdfsd.base.errors import (
+    ConfigError,
+    ConnectFailed,
+    HdfsdError,
+    LinkError,
+    StorageError,
+    UsageError,
+)
+from hdfsd.base.ids import Address
+from hdfsd.base.ports.coordination import ElectionCopy
 from hdfsd.daemons.access_review import all_doubts
+from hdfsd.daemons.lock_choice import coordination_of, zookeeper_context
 from hdfsd.daemons.real_ports import RealPorts, journal_reader_login, ports_of
+from hdfsd.io.locks.lease_stores import servers_of, store_of
 from hdfsd.io.network import TcpNetwork
 from hdfsd.io.process.outdated_processes import outdated_processes
 from hdfsd.io.security.login import client_login
@@ -30,11 +46,9 @@ from hdfsd.io.site import configuration_of
 from hdfsd.protocol.security.kerberos.causes import Cause, cause_of
 from hdfsd.tools.console.command_lines import DOCTOR
 from hdfsd.tools.console.denials import denial_advice
-from hdfsd.tools.doctor.collector import Collector, members
-from hdfsd.tools.doctor.commands.doctor_leases import ask_lease_servers
+from hdfsd.tools.doctor.collector import Collector, members, zookeeper_servers
 from hdfsd.tools.doctor.commands.doctor_machine import this_machine
-from hdfsd.tools.doctor.commands.doctor_zookeeper import ask_zookeeper_copies, tls_questions
-from hdfsd.tools.doctor.description import Cluster, Machine
+from hdfsd.tools.doctor.description import Cluster, Contact, Machine, Reply, answered
 from hdfsd.tools.doctor.diagnosis import (
     RULES,
     confirmed,
@@ -261,3 +275,102 @@ def as_text(cluster: Cluster, findings: Sequence[Finding]) -> list[str]:
     if skipped:
         lines += ["", "Not checked:", *(f"  {line}" for line in skipped)]
     return lines
+
+
+# --- the election's record on each server of etcd or Kubernetes ---
+
+
+async def ask_lease_servers(
+    conf: Configuration, timeout_ms: int
+) -> Sequence[tuple[str, Reply[bool]]]:
+    """Asks every server once. No server is asked if this machine lacks the credentials."""
+    by_url: dict[str, LeaseSettings] = {}
+    try:
+        for service in members(conf):
+            node = service.namenodes[0].addresses
+            found = lease_settings(conf.scoped(node.nameservice, node.node_id), node.nameservice)
+            if found is not None and service.has_ha:
+                by_url |= {url: replace(found, servers=(url,)) for url in servers_of(found)}
+        values = dict(conf.set_values()) if by_url else {}
+        replies = await asyncio.gather(*(_ask(one, values, timeout_ms) for one in by_url.values()))
+    except ConfigError as error:
+        return [("the lock service", Reply(Contact.NOT_ASKED, str(error)))]
+    return list(zip(by_url, replies, strict=True))
+
+
+async def _ask(settings: LeaseSettings, values: Mapping[str, str], timeout_ms: int) -> Reply[bool]:
+    store = store_of(settings, values, timeout_ms)
+    try:
+        return answered((await store.read()).record is not None)
+    except StorageError as error:
+        return Reply(Contact.REFUSED, str(error))
+    except LinkError as error:
+        return Reply(Contact.UNREACHABLE, str(error))
+    finally:
+        await store.close()
+
+
+# --- each ZooKeeper server's state, and its copy of the elections ---
+
+log = logging.getLogger(__name__)
+
+ANSWER_BYTES_MAX = 1 << 16
+
+
+async def ask_zookeeper_copies(
+    conf: Configuration, serving: Sequence[Address], timeout_ms: int
+) -> Mapping[str, Mapping[Address, ElectionCopy]]:
+    """Returns the copies of the `serving` servers, by the election's znode. An election is left out
+    if this machine lacks its credentials."""
+    from hdfsd.io.locks.zookeeper import ZooKeeperCoordination  # Other sites need no kazoo.
+
+    logging.getLogger("kazoo.hdfsd").setLevel(logging.ERROR)
+    found = {}
+    for settings in _controllers(conf):
+        try:
+            lock, directory = coordination_of(settings)
+        except ConfigError as error:
+            log.debug("the election of %s is not read: %s", settings.nameservice, error)
+            continue
+        if isinstance(lock, ZooKeeperCoordination):
+            found[directory] = await lock.copies(serving, timeout_ms)
+    return found
+
+
+def tls_questions(conf: Configuration) -> Callable[[Address, bytes], Awaitable[bytes]] | None:
+    """Returns `Questions.ask_with_tls`, which connects as the controllers do."""
+    for settings in _controllers(conf):
+        with suppress(ConfigError):
+            if settings.zookeeper and (tls := zookeeper_context(settings, settings.zookeeper.tls)):
+                return partial(_ask_with_tls, tls)
+    return None
+
+
+async def _ask_with_tls(tls: ssl.SSLContext, server: Address, command: bytes) -> bytes:
+    answer = b""
+    try:
+        reader, writer = await asyncio.open_connection(server.host, server.port, ssl=tls)
+        try:
+            writer.write(command)
+            while part := await reader.read(ANSWER_BYTES_MAX - len(answer)):
+                answer += part
+        finally:
+            writer.transport.abort()
+    except OSError as error:
+        if not answer:
+            raise ConnectFailed(f"TLS with {server}: {error}") from None
+    return answer
+
+
+def _controllers(conf: Configuration) -> Iterator[FailoverSettings]:
+    """Yields the settings of one controller of each nameservice that uses the listed servers."""
+    for service in members(conf) if zookeeper_servers(conf) else ():
+        node = service.namenodes[0].addresses
+        own = conf.scoped(node.nameservice, node.node_id)
+        if not service.has_ha or zookeeper_servers(own) != zookeeper_servers(conf):
+            continue
+        ids = {"dfs.nameservice.id": node.nameservice, "dfs.ha.namenode.id": node.node_id}
+        try:
+            yield FailoverSettings.from_configuration(conf.with_overrides(ids), lambda _: True)
+        except ConfigError as error:
+            log.debug("the election of %s is not read: %s", service.title, error)

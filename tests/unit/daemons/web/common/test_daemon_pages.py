@@ -15,7 +15,7 @@ from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.ports.diagnostics import LoggedError
 from hdfsd.base.ports.http import FileBody, HttpRequest, HttpResponse
 from hdfsd.daemons.web.common.daemon_pages import DaemonPages
-from hdfsd.io.process.log_directory import Place, RealLogDirectory
+from hdfsd.io.process.diagnostics import Place, RealLogDirectory
 
 BROWSER = {"user-agent": "Mozilla/5.0", "host": "nn1:9870"}
 GUARDED = {"hadoop.security.authorization": "true", "dfs.cluster.administrators": "boss ops"}

@@ -1,4 +1,4 @@
-"""Driver. Images in a NameNode's /jmx and /metrics: saved, uploaded, received.
+"""Driver. Images in a NameNode's /jmx and /metrics: saved, uploaded, received, damaged.
 
 Attributes that Hadoop also has keep its names (FSNamesystem); the others are in a separate bean.
 """
@@ -6,13 +6,13 @@ Attributes that Hadoop also has keep its names (FSNamesystem); the others are in
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from itertools import islice
 from typing import Any
 
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from hdfsd.base.ports.disk import Disk
-from hdfsd.daemons.web.namenode.beans.storage_metrics import storage_attributes, storage_metrics
 from hdfsd.daemons.web.namenode.image_transfer import ImageTransfer, ReceivedImage
 from hdfsd.namenode.standby.checkpointer import Checkpointer, LastSave
 from hdfsd.namenode.standby.checkpoints import Receiver
@@ -187,3 +187,33 @@ def _received_row(received: ReceivedImage | None) -> dict[str, Any] | None:
         "Bytes": received.size,
         "BytesResumed": received.bytes_resumed,
     }
+
+
+# --- damaged files and hanging name directories ---
+
+FILES_SHOWN_MAX = 20
+
+
+def storage_attributes(storage: NameStorage) -> dict[str, Any]:
+    shown = islice(storage.damage.remaining.items(), FILES_SHOWN_MAX)
+    return {
+        "DamagedFiles": [{"Path": path, "Cause": cause} for path, cause in shown],
+        "HangingDirectories": list(storage.hanging_dirs),
+        "FailedDirectories": [{"Path": d, "Cause": why} for d, why in storage.failed_dirs.items()],
+        "JournalPurgedBeforeTxId": storage.journal_purged_txid,
+    }
+
+
+def storage_metrics(storage: NameStorage) -> Iterator[Metric]:
+    name, damage = "hdfsd_namenode", storage.damage
+    for suffix, text, value in (
+        ("damaged_files", "Stored files that are still damaged", len(damage.remaining)),
+        ("hanging_directories", "Name directories in use that hang", len(storage.hanging_dirs)),
+    ):
+        yield GaugeMetricFamily(f"{name}_{suffix}", text, value=value)
+    for suffix, text, value in (
+        ("damaged_files_found", "Stored files that were found damaged", damage.found),
+        ("damaged_files_repaired", "Damaged files that were replaced", damage.repaired),
+        ("storage_scans", "Completed scans of the stored files", damage.scans),
+    ):
+        yield CounterMetricFamily(f"{name}_{suffix}", text, value=value)

@@ -7,7 +7,7 @@ from collections.abc import Generator, Iterable, Sequence
 from itertools import chain
 from typing import Any
 
-from hdfsd.base.config.nameservices import JournalAddress
+from hdfsd.base.config.nameservices import JournalAddress, SharedEdits
 from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.java.formats import percentage
 from hdfsd.base.ports.clock import Clock
@@ -16,8 +16,8 @@ from hdfsd.daemons.web.metrics.beans import VERSIONS, Attributes, Bean, Once, Wo
 from hdfsd.daemons.web.metrics.common_beans import CommonBeans
 from hdfsd.daemons.web.namenode.beans import datanode_lists, snapshot_lists
 from hdfsd.daemons.web.namenode.beans.checkpoint_metrics import CheckpointPages
-from hdfsd.daemons.web.namenode.beans.edit_log_status import journal_rows
 from hdfsd.daemons.web.namenode.beans.namesystem_beans import NAME, SYSTEM, NamesystemBeans
+from hdfsd.journal.editlog import files
 from hdfsd.namenode.blocks.datanodes import DataNode
 from hdfsd.namenode.blocks.summaries.datanode_totals import DataNodeTotals, totals_of
 from hdfsd.namenode.fsck.corrupt_files import first_corrupt_blocks
@@ -264,3 +264,67 @@ def _json(value: Any) -> str:
 
 def _json_or_none(report: object) -> str | None:
     return None if report is None else json.dumps(report)
+
+
+# --- NameJournalStatus: where the edits go, and how far each journal has got ---
+#
+# The texts are those of Hadoop's QuorumOutputStream, IPCLoggerChannel and EditLogFileOutputStream.
+
+CLOSED = "open for read"
+Row = dict[str, str]
+
+
+def journal_rows(
+    shared: SharedEdits | None,
+    directories: Sequence[str],
+    failed: Iterable[str],
+    *,
+    first_txid: int | None,
+    health: Sequence[JournalHealth],
+) -> list[Row]:
+    """Returns a row for each journal.
+
+    `first_txid` is that of the open segment, or None on a standby, which only reads. `directories`
+    are the edits directories in use. `health` describes each member of the shared journal.
+    """
+    rows = []
+    if shared is not None:
+        stream = CLOSED if first_txid is None else shared_stream(first_txid, health)
+        rows.append(_row(shared.describe(), stream, required=True))
+        if first_txid is None:
+            return rows
+    for directory in directories:
+        stream = CLOSED
+        if first_txid is not None:
+            path = f"{directory}/current/{files.inprogress_name(first_txid)}"
+            stream = f"EditLogFileOutputStream({path})"
+        rows.append(_row(_manager(directory), stream))
+    rows += [_row(_manager(directory), "Failed", disabled=True) for directory in failed]
+    return rows
+
+
+def shared_stream(first_txid: int, health: Sequence[JournalHealth]) -> str:
+    places = ", ".join(f"{one.journal} ({_progress(one)})" for one in health)
+    return f"Writing segment beginning at txid {first_txid}. \n{places}"
+
+
+def _progress(health: JournalHealth) -> str:
+    text = f"Written txid {health.acked_txid}"
+    if health.lag_txns > 0:
+        behind = f"{health.lag_txns} txns/{health.lag_ms}ms behind"
+        text += f" ({behind})" if health.acked_txid else " (never written"
+    # As in Hadoop, a JournalNode that is out of sync is left out until the next segment begins.
+    return text if health.in_sync else f"{text} (will try to re-sync on next segment)"
+
+
+def _manager(directory: str) -> str:
+    return f"FileJournalManager(root={directory})"
+
+
+def _row(manager: str, stream: str, *, required: bool = False, disabled: bool = False) -> Row:
+    return {
+        "manager": manager,
+        "stream": stream,
+        "disabled": str(disabled).lower(),
+        "required": str(required).lower(),
+    }
