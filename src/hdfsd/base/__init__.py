@@ -1,2 +1,3 @@
-"""Data. Holds the ids, errors, paths and units that every package may import. Read `errors`
-first."""
+"""Data. Holds what every other package may import: ids, errors, paths and units, the settings
+(`config`), the interfaces to the outside world (`ports`), and the files that all storage
+directories have (`storage`). Read `errors` first."""

@@ -1,5 +1,6 @@
-"""Adapter. Implements the command `hdfsd`. Read `main` first: it finds the module of each
-subcommand, and imports only that."""
+"""Adapter. Implements the command `hdfsd`, with the file system shell (`dfs`) and the commands for
+administrators (`dfsadmin`, `admin`). Read `main` first: it finds the module of each subcommand, and
+imports only that."""
 
 import sys
 

@@ -1,2 +1,3 @@
-"""Adapter. Builds each daemon from its settings, the real ports, cores and drivers. Read
-`run_daemon` first, then `journalnode` for a small example."""
+"""Adapter. Builds each daemon from its settings and connects it to the real clock, disks and
+network. `web` has the web server and the pages of all daemons, and `gateways` builds HttpFS and the
+KMS. Read `run_daemon` first, then `journalnode` for a small example."""

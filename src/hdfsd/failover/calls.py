@@ -106,7 +106,8 @@ class Named(Protocol):
 
 
 async def is_confirmed(service: object) -> bool:
-    """Waits for a client's look-up, and returns whether its address is known to be current."""
+    """Waits until a client has resolved its host's name. Returns False if the client has only the
+    address from an earlier look-up, which may be outdated."""
     return not isinstance(service, Named) or await service.look_up()
 
 
@@ -145,8 +146,9 @@ class RpcClients:
     def __init__(
         self, network: Network, dice: Dice, user: str, local: Collection[Address | None] = ()
     ) -> None:
-        """`local` has the addresses of a controller's NameNode. Its status shows the cluster, which
-        the requests to all other daemons then name (Q11)."""
+        """`local` has the addresses of the controller's own NameNode. That NameNode's status names
+        the cluster. Requests to all other daemons carry this name, so that a daemon of another
+        cluster refuses them (Q11)."""
         self.local = local
         self.storage: StorageInfo | None = None
         self._network = network

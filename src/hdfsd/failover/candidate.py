@@ -40,7 +40,8 @@ from hdfsd.failover.target import LOST_BREADCRUMB
 log = logging.getLogger(__name__)
 
 REBUILD_MS = 3000
-"""How long the controller of a standby leaves a lost election to that of the active NameNode."""
+"""How long a standby's controller waits before it recreates an election that the lock service has
+lost. This lets the active NameNode's controller do so first."""
 SAME_NAMENODE = (
     "it is this controller's session from before a restart, or that of a second controller with"
     " the same dfs.ha.namenode.id, which must be stopped"
@@ -94,7 +95,8 @@ _FAILURES: Mapping[ElectionAction, tuple[EventKind, EventKind]] = {
     ElectionAction.PROMOTE: (EventKind.NOT_PROMOTED, EventKind.NOT_PROMOTED),
     ElectionAction.DELETE_BREADCRUMB: (EventKind.RESIGNED, EventKind.RESIGNED),
 }
-"""The event for the elector when an effect fails with a LinkError, or with another HdfsdError."""
+"""The two events with which a failed effect is reported to the elector: the first for a LinkError,
+and the second for any other HdfsdError."""
 
 
 class Candidate:
@@ -111,8 +113,9 @@ class Candidate:
         has_epochs: bool = True,
     ) -> None:
         """Creates a candidate that leaves a free lock to other candidates for `yield_ms`, and then
-        for as long as `precedence` requires. Without epochs in the journal, it does not rely on the
-        breadcrumb alone, which a damaged or restored lock service may have lost."""
+        for as long as `precedence` requires. If the journal has no epochs to refuse an old writer,
+        the candidate also fences the last holder of the lock that it saw, because a damaged or
+        restored lock service may have lost the breadcrumb."""
         self._has_epochs = has_epochs
         self._unfenced = b""
         """If the journal has no epochs, this keeps the lock's last holder, which must be fenced.
@@ -208,7 +211,7 @@ class Candidate:
             await self._coordination.rehearse()
 
     def _handle(self, event: ElectionEvent) -> None:
-        # Otherwise the election is ending.
+        # Events are ignored before the election runs, and once it has failed or is being cancelled.
         if self._failed is not None and not self._failed.done():
             before = self.state
             self._update_yielding()

@@ -13,7 +13,7 @@ from hdfsd.failover.health import HealthState, Observation
 
 DEAD = "was dead (killed, crashed or stopped)"
 OWN_BREADCRUMB = "this NameNode was active before"
-"""The detail of the election's step that finds the local NameNode in the breadcrumb."""
+"""The text that the timeline records when the breadcrumb names the local NameNode."""
 NO_MACHINE = "its machine does not answer"
 NO_JOURNALS = "it is cut off from the journals"
 _NO_MACHINE = (NO_MACHINE, "no connection in", "no route to host", "network is unreachable")

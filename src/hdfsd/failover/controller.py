@@ -215,8 +215,8 @@ class FailoverController:
     # The machine of the lock's holder
 
     def _follow_holder(self, turn: ElectionStep) -> None:
-        """Tells the watch who holds the lock. The watch continues while the lock service is
-        unreachable, because one of its servers may have been on the lost machine too."""
+        """Tells the `HolderWatch` which machine to probe. The watch continues while the lock
+        service is unreachable, because one of its servers may have been on the lost machine too."""
         if self._holder_watch is None:
             return
         if turn.kind is EventKind.LOCK_OTHERS:
@@ -254,7 +254,9 @@ class FailoverController:
         return False
 
     def step_down(self, millis: int, requested_by: str) -> None:
-        """Cedes in the background. The breadcrumb stays, because a seizure of the lock needs it."""
+        """Makes the NameNode standby and leaves the election, in the background. The breadcrumb
+        stays, because a standby may seize the lock only from the NameNode that the breadcrumb
+        names."""
         assert self._tasks is not None, "the controller does not run"
         self._tasks.create_task(self.cede_active(millis, requested_by, need_fence=True))
 

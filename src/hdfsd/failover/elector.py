@@ -1,7 +1,8 @@
 """Core. Decides who may be active: the lock, the breadcrumb, and the order of the steps.
 
-The lock disappears when its holder's session ends. The breadcrumb stays until its writer has given
-up the active state gracefully. The winner of the lock fences the node that the breadcrumb names
+The lock disappears when its holder's session ends. The breadcrumb is a second record in the lock
+service, and names the NameNode that was made active last. It stays until its writer has given up
+the active state gracefully. The winner of the lock fences the node that the breadcrumb names
 (unless that is itself), writes its own breadcrumb, and only then makes its NameNode active.
 
 A candidate with a lower priority (hdfsd.ha.election.yield; not in Hadoop) waits for a limited time
@@ -165,7 +166,8 @@ TRANSITIONS: Mapping[tuple[ElectionState, EventKind], _Cell] = {
     (_S.CONTENDING, _E.LOCK_TAKEN): _LOOK,
     (_S.CONTENDING, _E.NO_ANSWER): _RETRY,
     (_S.CONTENDING, _E.REFUSED): _FAIL,
-    # A controller that may not replace the lock still gets it when the holder's session ends.
+    # A refusal to seize the lock is no failure: the controller still gets the lock when the
+    # holder's session ends.
     (_S.SEIZING, _E.JOIN): (_S.SEIZING, ()),
     (_S.SEIZING, _E.QUIT): _LEAVE,
     (_S.SEIZING, _E.QUIT_FENCED): _LEAVE,

@@ -24,7 +24,8 @@ from hdfsd.protocol.wire.status_texts import BY_COMMAND
 log = logging.getLogger(__name__)
 
 ATTEMPT_WAIT_MS = 60_000
-"""How long an attempt may take beyond the time of ceding (as in doGracefulFailover)."""
+"""How long the attempt to become active may take after the time for which the other controllers
+stay out of the election (as in doGracefulFailover)."""
 SAFE_MODE_WAIT_MS, SAFE_MODE_CHECK_MS = 5_000, 100
 """The time in which running DataNodes usually report to a NameNode that has just started, and the
 pause between two checks."""
@@ -144,7 +145,7 @@ class GracefulFailover:
 
     async def _ask_active_to_cede(self, active: NameNodeAddresses) -> None:
         """Asks the active NameNode's controller to cede. A link that loses packets is a usual
-        reason for a failover, so the lock decides if the answer does not arrive."""
+        reason for a failover, so a lost answer counts as success if the lock has been given up."""
         name = describe(active)
         log.info("asking the controller of %s to cede for %d ms", name, self._timeout_ms)
         service = self._clients.zkfc(active.zkfc)

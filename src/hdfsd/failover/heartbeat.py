@@ -27,7 +27,8 @@ from hdfsd.base.ports.heartbeat import BEAT_MS, Beat, Evidence
 TICK_MS = 250
 """How often `tick` must be called."""
 SEEN_MS_MAX = 2 * TICK_MS
-"""The longest time that one tick counts. If a tick comes later, this process was paused."""
+"""The most time that one call of `tick` adds to the measured silence. A longer gap between two
+calls means that this process was paused itself, which is no fault of the NameNode."""
 LATE_MS = 4 * BEAT_MS
 """The shortest delay of the event loop that is not ignored."""
 CPU_MS = 10

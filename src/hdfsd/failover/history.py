@@ -16,7 +16,8 @@ from hdfsd.failover.timeline import Failover, Moment, Timeline
 log = logging.getLogger(__name__)
 
 CLIENTS_FIRST_S = 0.02
-"""The pause that lets a newly active NameNode serve its waiting clients before this controller."""
+"""How long the controller waits before it asks a newly active NameNode for its record, so that
+waiting clients are served first."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -104,7 +104,8 @@ class NameNodeControl:
             is_local = configured is self._local
             if await self._has_moved(configured, host):
                 how = await self._fence_former_address(on_host(recorded, host))
-                # Both hosts may also be names of one machine, of which only the second works here.
+                # The two host names may belong to one machine, and only the configured one may work
+                # from here. So the NameNode is fenced at its configured address too.
                 return how if is_local else f"{how}, and {await self._fencer.fence(configured)}"
             own = (self._local.rpc, self._local.service_rpc, self._local.lifeline_rpc)
             if is_local and recorded.for_servers in own:
@@ -211,8 +212,9 @@ class NameNodeControl:
     async def promote(self) -> None:
         log.info("trying to make %s active", self._name)
         started_ms = self._clock.now_ms()
-        # The NameNode may have to wait until its predecessor's confirmation has expired. If it were
-        # given up meanwhile, it would be the predecessor of the next attempt, and so on for ever.
+        # The new NameNode may have to wait until the former one can no longer answer reads, which
+        # takes up to CONFIRMED_MS. If the attempt timed out during that wait, the next one would
+        # have to wait for this NameNode in turn, and no attempt would ever succeed.
         limit_ms = self._settings.new_active_timeout_ms + CONFIRMED_MS
         try:
             done = await self._transition(ServiceState.ACTIVE, limit_ms, TO_BE_ACTIVE)

@@ -46,7 +46,8 @@ class Precedence:
         """Waits until the NameNode may take the lock. Returns "" if it is ready, the reason if it
         may take the lock although it is not, or None if another NameNode has the lock and serves.
         The wait goes on while others win the lock but fail to become active."""
-        # The count starts below zero, because a ready peer may be configured to yield that long.
+        # The waiting time starts below zero, because a ready peer may be configured to wait that
+        # long before it takes a free lock.
         waited_ms, is_logged = -self._settings.peers_yield_ms, False
         pauses = pauses_s()
         while True:

@@ -39,7 +39,7 @@ log = logging.getLogger(__name__)
 
 MakeHandler = Callable[[FailoverController], Handler]
 """A function that makes the handler of the HTTP address. This package can't import
-web.daemons.controller_pages."""
+daemons.web.daemons.controller_pages."""
 
 
 async def serve(

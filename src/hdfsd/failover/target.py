@@ -17,8 +17,9 @@ from hdfsd.protocol.wire.messages import DecodeError, ha_zk_info
 ActiveNodeInfo = ha_zk_info.ActiveNodeInfo
 FORMAT_CURE = "stop all controllers and run zkfc -formatZK"
 LOST_BREADCRUMB = b"\0the last active NameNode is unknown"
-"""The breadcrumb of a rebuilt election, for which all other NameNodes are fenced. It is no valid
-message, so a controller that does not know it refuses to take over instead of fencing no one."""
+"""The breadcrumb that is written when the lock service has lost the election's records. The next
+winner then fences all other NameNodes. These bytes are no valid message, so a controller that does
+not know them refuses to take over instead of fencing no one."""
 
 
 def encode(namenode: NameNodeAddresses, hostname: str) -> bytes:

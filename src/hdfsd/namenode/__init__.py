@@ -1,2 +1,4 @@
-"""Driver. A NameNode serves the namespace to clients, and directs the DataNodes. Read `server`
-first. Calls arrive in `services`, and their changes are logged by `edits`."""
+"""Driver. Holds the NameNode, which serves the tree of files (`namespace`) and directs the
+DataNodes (`blocks`). Read `server` first. Calls arrive in `services`, `edits` logs their changes,
+and `image` saves the result. `ha` switches between active and standby. The SecondaryNameNode and
+the BackupNode are here too."""

@@ -1,2 +1,3 @@
-"""Data. Implements what Hadoop's processes say to each other: messages, RPC, block transfer,
-authentication, parity and keys. Read `wire.methods` first, and then `rpc.dispatcher`."""
+"""Data. Implements what Hadoop's processes say to each other: messages (`wire`), calls (`rpc`),
+block data (`transfer`), authentication (`security`), parity (`erasure`) and encryption keys
+(`kms`). Read `wire.methods` first, and then `rpc.dispatcher`."""

@@ -1,6 +1,8 @@
-"""Adapter. An HDFS cluster for tests, and faults to inject into it (docs/reference/testing-api.md).
-Read `cluster` first. Names are imported when they are first used, because pytest imports this
-package in every run."""
+"""Adapter. Offers a local HDFS cluster for users' tests, and faults to inject into it
+(docs/reference/testing-api.md). Read `cluster` first.
+
+Names are imported when they are first used, because pytest imports this package in every run.
+"""
 
 from __future__ import annotations
 

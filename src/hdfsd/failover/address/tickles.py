@@ -66,7 +66,8 @@ def tickle(ip: IPv4Address, connection: Connection) -> bytes:
     fields = (port, client_port, 0, 0, _HEADER_WORDS << 4, _ACK, _WINDOW)
     summed = ip.packed + client_ip + bytes((0, _TCP, 0, _SEGMENT.size))
     summed += _SEGMENT.pack(*fields, 0, 0)
-    # The ones' complement sum of 16-bit words is their number's remainder by 0xFFFF.
+    # The ones' complement sum of 16-bit words equals the remainder of all bytes, read as one
+    # number, when divided by 0xFFFF.
     return _SEGMENT.pack(*fields, -int.from_bytes(summed, "big") % 0xFFFF, 0)
 
 

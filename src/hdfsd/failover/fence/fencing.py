@@ -61,7 +61,8 @@ OUTPUT_CHARS_MAX = 500
 """The maximum length of a method's output in an error; the log contains more."""
 LOGGED_CHARS_MAX = 8000
 STRANGER_MS = 1000
-"""The time limit of the call that checks whether another daemon has a NameNode's old address."""
+"""The time limit of the call that checks whether another daemon now has a NameNode's old
+address."""
 
 
 AddressText = Callable[[Address], Awaitable[str]]
@@ -176,7 +177,8 @@ class Fencer:
 
         `no_answer_reason` returns why the NameNode will not answer, or None if that is unknown.
         `on_asked` receives the result of `try_graceful` before any method runs. If the NameNode's
-        port is closed, no method runs if `has_restarted` finds it as a standby on another port.
+        port is closed, `has_restarted` is asked whether it now runs as a standby on another port,
+        in which case no method runs.
         """
         refusal = await self.try_graceful(namenode, no_answer_reason)
         on_asked(refusal)
@@ -284,7 +286,8 @@ class Fencer:
         if doubt := await self._doubt_about_address(namenode):
             return False, f"the name service does not confirm the address, and {doubt}"
         session = await self._ports.ssh.connect(
-            # Other journals refuse the old NameNode even if an impostor has answered for it.
+            # The host key matters only with a shared directory. Every other journal refuses the old
+            # NameNode itself, even if an impostor has pretended to kill it.
             SshTarget(
                 namenode.for_servers.host,
                 argument.port,
@@ -300,8 +303,9 @@ class Fencer:
             await session.close()
 
     async def _doubt_about_address(self, namenode: NameNodeAddresses) -> str:
-        """Returns why the NameNode must not be fenced at its last good address, or "". Another
-        daemon may have that address by now, and the NameNode may still write from a new one."""
+        """Returns why the NameNode must not be fenced, or "". This matters if its name can't be
+        resolved now, so that only an earlier address is known. Another daemon may have that address
+        by now, and the NameNode may still write from a new one."""
         service = self._ports.clients.ha_service(namenode.for_servers)
         try:
             if not await is_confirmed(service):

@@ -16,7 +16,8 @@ def is_other_machine(
     """Returns whether two hosts differ. Each comes with the addresses that it resolves to here.
 
     A recorded name that does not resolve counts as the same machine if the configuration has an IP
-    address. So does one that resolves to loopback, unless the configured host does too.
+    address. A recorded name that resolves only to loopback also counts as the same machine, unless
+    the configured host resolves to another loopback address.
     """
     old, new = _addresses(recorded, *recorded_ips), _addresses(configured, *configured_ips)
     if recorded.lower() == configured.lower() or old & new:

@@ -60,11 +60,12 @@ class LeaseCoordination:
         self._session: _Session | None = None
         self._keeper: asyncio.Task[None] | None = None
         self._has_taken_part = False
-        """Whether this controller has ever watched the lock, as the active one and standbys do."""
+        """Whether this controller has ever watched the lock, which every controller in the election
+        does."""
 
     async def open(self, on_session: Callable[[SessionState], None]) -> None:
-        """Tries for the duration of a lease. Raises ConnectFailed, or StorageError if the store
-        refuses this controller."""
+        """Opens a session, and keeps trying for the duration of a lease. Raises ConnectFailed, or
+        StorageError if the store refuses this controller."""
         await self.close()
         session = _Session(f"{self._node}_{self._dice.token(8).hex()}", on_session)
         end_ms = self._clock.now_ms() + self._duration_ms
@@ -176,7 +177,8 @@ class LeaseCoordination:
         return self._observe(session, await self._store.read())
 
     async def _change(self, session: _Session, decide: Callable[[], Record | None]) -> None:
-        """Reads, decides and swaps, and starts again if another write came between."""
+        """Reads the record, and replaces it with the result of `decide` unless that is None. Starts
+        again if another write has come in between."""
         stamp = self._dice.token(8).hex()
         async with self._turn():
             for _ in range(SWAPS_MAX):

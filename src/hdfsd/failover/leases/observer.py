@@ -5,11 +5,11 @@ own monotonic clock. Times that other machines wrote are never compared, so wall
 matter. The count starts again after a long gap between two reads: the store may have been down, and
 then the holder could not renew either.
 
-Restored backups. Every write has a new stamp. A store that shows a stamp which was already
-replaced, or no record at all, has lost writes. The last record before that loss stays valid, so its
-holder keeps the lock and its breadcrumb still names the NameNode to fence. A controller that never
-saw the backup's stamp takes it for a new write; then only the journal's epochs exclude a second
-writer (P2).
+Restored backups. Every write gives the record a new random id, its stamp. A store that shows a
+stamp which was already replaced, or no record at all, has lost writes. The last record before that
+loss stays valid, so its holder keeps the lock and its breadcrumb still names the NameNode to fence.
+A controller that never saw the backup's stamp takes it for a new write; then only the journal's
+epochs exclude a second writer (P2).
 """
 
 from __future__ import annotations
@@ -68,7 +68,8 @@ class LeaseObserver:
         return holder.duration_ms if holder and holder.duration_ms else self._duration_ms
 
     def _left_ms(self) -> int | None:
-        """Returns the rest of the lease at the last read, or None if we do not time any lease."""
+        """Returns how much of the lease was left at the last read. Returns None if there is no
+        holder, or if the store ends the lease by itself."""
         holder = self._named_holder
         if holder is None or (holder.duration_ms is None and not self.is_restored):
             return None

@@ -126,8 +126,9 @@ def explanation(
 
 
 def _with_restarts(node: NodeReport, reports: Sequence[NodeReport]) -> NodeReport:
-    """Completes the causes of a controller's failovers. A NameNode that was killed and started
-    again in time answers while it is fenced, so only its own record shows that it died."""
+    """Adds to a controller's failovers what it could not know about their causes. A NameNode that
+    was killed and restarted quickly answers the request to become standby like a healthy one, so
+    only its own list of transitions shows that it had died."""
     if not node.controller.get("failovers"):
         return node
     own = node.addresses.node_id

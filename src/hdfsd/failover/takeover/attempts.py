@@ -39,7 +39,8 @@ async def survey_path(network: Network, address: Address, count: int, limit_ms: 
 async def first_answer(
     ask: Callable[[], Awaitable[T | None]], count: int, gap_ms: int = 0
 ) -> T | None:
-    """Starts `ask` up to `count` times, `gap_ms` apart. Returns the first result but None."""
+    """Starts `ask` up to `count` times, `gap_ms` apart, and returns the first result that is not
+    None."""
 
     async def ask_later(number: int) -> T | None:
         await asyncio.sleep(number * gap_ms / 1000)

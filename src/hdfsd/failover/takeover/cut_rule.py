@@ -10,14 +10,15 @@ The NameNode gives up nothing by reporting, so it carries on if no standby takes
 from __future__ import annotations
 
 REPORTS = 3
-"""The number of reports that the JournalNodes must bear out. They span TCP's third repetition of a
-packet, so a cut that is shorter than the limit of silence causes no takeover."""
+"""The number of reports by the NameNode that the JournalNodes must confirm. Collecting them lasts
+until TCP has sent a lost packet for the third time, so a cut that is shorter than the limit of
+silence causes no takeover."""
 DOUBT_MS = 3_000
 """How long reports do not count after the standby has had trouble with the network itself. After a
 fault of all paths, the writer may need this long to use its connections again."""
 REST_MS = 20_000
-"""The least time between two such takeovers by one controller. A fault that follows the active role
-thus can't move it back and forth every few seconds."""
+"""The least time between two such takeovers by one controller. A fault that hits whichever NameNode
+is active thus can't move the active role back and forth every few seconds."""
 
 
 class CutSuspicion:

@@ -67,7 +67,8 @@ class Handover:
         self._answered_ms = 0
         """The end of the last survey that a standby has asked for."""
         self.findings: deque[dict[str, Any]] = deque(maxlen=FINDINGS_MAX)
-        """The last surveys, as JSON. A survey replaces its predecessor with the same outcome."""
+        """The results of the last surveys, as JSON. If two in a row have the same outcome, only the
+        later one is kept."""
 
     def _found(self, losses: str, outcome: str) -> None:
         if self.findings and self.findings[-1]["outcome"] == outcome:
@@ -81,7 +82,8 @@ class Handover:
     # The standby's side
 
     async def run(self) -> None:
-        """Surveys the network whenever the holder's machine answers only some attempts."""
+        """Measures the packet loss on this machine's paths, which is called a survey, whenever the
+        holder's machine answers only some attempts."""
         pause_ms = PAUSE_MS
         while True:
             began_ms = self._clock.now_ms()
@@ -152,7 +154,7 @@ class Handover:
         return max(0, self._last.out_until_ms - self._clock.now_ms())
 
     def _may_step_down(self) -> bool:
-        """A bad link also interrupts the holder's connection to the lock service, so the holder's
-        state need not be ACTIVE."""
+        """Returns whether this controller may hand over. Its state need not be ACTIVE, because a
+        bad link also interrupts its connection to the lock service."""
         is_replaced = self._controller.election is ElectionState.STANDBY
         return not is_replaced and self._last.allows_another(self._clock.now_ms())

@@ -22,7 +22,8 @@ CLEAN_MAX = 1
 """The most lost attempts of a clean path. It is so far below LOSSY_MIN that an equal loss on all
 paths practically never passes for the fault of one machine."""
 GAPS_MIN = 4
-"""The number of separate gaps on a lossy path. A cut loses many attempts too, but in a row."""
+"""The least number of separate runs of lost attempts on a lossy path. A path that is cut for a
+while loses many attempts too, but in one run."""
 HANDOVER_MS = 10_000
 """How long a holder that hands over stays out of the election."""
 REST_MS = 600_000
@@ -57,12 +58,13 @@ def describe(paths: Sequence[PathSurvey]) -> str:
 
 
 def standby_is_better(holder: PathSurvey, journals: Sequence[PathSurvey]) -> bool:
-    """Judges the survey of a standby."""
+    """Returns whether a standby's path to the holder is lossy, while its paths to a majority of the
+    JournalNodes are clean."""
     return holder.is_lossy and sum(path.is_clean for path in journals) >= majority(len(journals))
 
 
 def holder_is_lossy(journals: Sequence[PathSurvey]) -> bool:
-    """Judges the survey of the holder."""
+    """Returns whether the holder's paths to a majority of the JournalNodes are lossy."""
     return sum(path.is_lossy for path in journals) >= majority(len(journals))
 
 

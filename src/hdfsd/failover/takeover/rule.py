@@ -7,9 +7,10 @@ heard the writer for the whole limit, which a cut between the two controllers ca
 An attempt counts only if this controller reaches a majority of the JournalNodes right after it.
 Otherwise the fault may be in its own network, and the holder would look lost when that returns.
 
-The first fact has three substitutes: the machine refuses the ports of both the controller and the
-NameNode, the holder has agreed to hand over (see `loss_rule`), or its NameNode reports that it
-misses the JournalNodes (see `cut_rule`). The second fact has none.
+Any of three other facts can replace the silence of the machine: the machine refuses the ports of
+both the controller and the NameNode, the holder has agreed to hand over (see `loss_rule`), or its
+NameNode reports that it misses the JournalNodes (see `cut_rule`). The silence that the JournalNodes
+report is always required.
 """
 
 from __future__ import annotations
@@ -26,7 +27,8 @@ RETRY_CONNECTIONS = 5
 """The number of connections in an attempt that follows a failed one. One answer is enough, so a
 network that loses a third of its packets does not make a machine look lost."""
 RECENT_ATTEMPTS, ERRATIC_GAPS = 15, 2
-"""A machine with this many gaps in its recent answers is surveyed for packet loss."""
+"""If the last RECENT_ATTEMPTS attempts contain ERRATIC_GAPS separate runs of failures, the
+controller measures the packet loss to the machine (see `loss_rule`)."""
 SUSPICIOUS = 2
 """The number of failed attempts after which a takeover is likely enough to prepare for it."""
 

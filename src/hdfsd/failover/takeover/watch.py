@@ -206,7 +206,8 @@ class HolderWatch:
 
     async def _ask(self, needed_ms: int | None) -> Testimony:
         if (namespace := self._namespace()) != self._journals.namespace:
-            # Until the NameNode has named its cluster, a stranger may have passed on its members.
+            # Until the local NameNode had named its cluster, a JournalNode of another cluster may
+            # have passed on its own list of members. So the channels are opened again.
             former, self._journals = self._journals, self._open_journals(namespace)
             await former.close()
         return Testimony(*await ask_silence(self._journals, needed_ms, self._limit_ms))

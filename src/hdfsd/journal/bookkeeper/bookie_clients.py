@@ -27,7 +27,8 @@ CONNECT_MS = 1_000
 REFUSED_S = 0.5
 """How long requests fail without another attempt after a failure to connect."""
 SUSPENDED_S = 1.5
-"""The delay of a timer from which this process counts as having been suspended."""
+"""If a timer fires more than this many seconds late, this process was suspended, and the time-out
+starts again."""
 READ_ONLY = "readonly"
 _ABSENT = (bookkeeper.ENOENTRY, bookkeeper.ENOLEDGER)
 _CAUSES = {

@@ -41,8 +41,8 @@ class Addition:
 
 
 class LedgerWriter:
-    """The writer of one ledger. With `recovering`, the ledger is fenced, and its new ensembles are
-    stored only with its end."""
+    """The writer of one ledger. With `recovering`, it writes to a ledger that a recovery has
+    fenced. A change of the ensemble then reaches ZooKeeper only when the ledger is closed."""
 
     def __init__(
         self,
@@ -57,9 +57,9 @@ class LedgerWriter:
         self.failed: dict[str, str] = {}
         """The members of the ensemble that failed, with the reason."""
         self.acked: dict[str, int] = {}
-        """The highest mark among the entries that each bookie has, by bookie."""
+        """The last txid of the newest entry that each bookie has acknowledged."""
         self.confirmed_mark = 0
-        """The mark of the last entry that was confirmed."""
+        """The last txid of the newest entry that is confirmed."""
         self.lost: QuorumLost | None = None
         """The error after which no entry will be confirmed any more, if there was one."""
         self._client = client
@@ -73,8 +73,8 @@ class LedgerWriter:
         """The oldest entry when `_deadline` was set."""
 
     def add(self, packet: bytes, mark: int) -> asyncio.Future[None]:
-        """Sends the next entry. The future is done when it is confirmed, or fails with
-        QuorumLost."""
+        """Sends the next entry, whose last txid is `mark`. The future is done when it is confirmed,
+        or fails with QuorumLost."""
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         if self.lost is not None:
             done.set_exception(QuorumLost("write after the loss of the quorum", self.lost.reasons))

@@ -1,2 +1,2 @@
-"""Driver. Asks JournalNodes who and what they are, for NameNodes and for other JournalNodes alike.
-Read `strangers` first."""
+"""Driver. Holds the questions that both NameNodes and JournalNodes put to a JournalNode: its
+cluster, its identity and its segments. `tally` counts the answers. Read `strangers` first."""

@@ -1,11 +1,13 @@
 """Driver. Decides on each new connection whether a JournalNode belongs to this cluster (Q11).
 
-Most requests name only the journal, and clusters often have the same name for it. A stranger would
-therefore pass on its epoch, lineage and members, and our writer could depose the stranger's own.
+Most requests name only the journal, and clusters often have the same name for it. A stranger, which
+is a JournalNode of another cluster, would therefore pass on its epoch, lineage and members, and our
+writer could depose the writer of that cluster.
 
-Our JournalNodes name their namespace. Hadoop's and earlier releases tell only its creation time,
-which settles the question if it is equal to the millisecond. Another time may come from an upgrade.
-A proposal of epoch 0 then decides: it never succeeds, but the namespaces are compared first.
+hdfsd's JournalNodes name their namespace in their answer. Those of Hadoop and of earlier releases
+tell only its creation time. If that equals ours to the millisecond, the cluster is the same. If it
+differs, the cause may also be an upgrade, so the check sends newEpoch with epoch 0. A JournalNode
+always refuses that, but it compares the namespaces first, and its error shows the result.
 """
 
 from __future__ import annotations
@@ -32,7 +34,8 @@ class StrangerCheck:
         self._own = own
         self._jid = qjournal.JournalIdProto(identifier=journal_id)
         self._refused: tuple[StorageInfo, int, str] | None = None
-        """The own storage, the stranger's creation time and the words of the last refusal."""
+        """The last refusal: this cluster's storage information, the other JournalNode's creation
+        time, and its message."""
 
     async def __call__(self, ask: Ask) -> None:
         """Raises OtherCluster for a stranger. A JournalNode that is not formatted or can't answer

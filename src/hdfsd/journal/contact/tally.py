@@ -23,7 +23,8 @@ def committed(acked: Sequence[TxId]) -> TxId:
 
 
 def credible_committed(claims: Sequence[int], end_txid: int, needed: int) -> TxId:
-    """Returns the highest of the journals' committed txids that is not refuted (R5).
+    """Returns the highest of the committed txids that the journals report (`claims`), leaving out
+    those that must be damaged (R5).
 
     `end_txid` is the last transaction that any of them holds. Every majority holds all committed
     transactions, so `needed` journals that claim no more than that refute a higher claim.
@@ -87,7 +88,7 @@ class Tally(Generic[T]):
 
     def lineage(self) -> tuple[Lineage, bool]:
         """Returns the newest lineage of the answers that count, and whether a quorum has sent one.
-        Only then does it name every writer."""
+        Only a quorum's lineage is sure to name every writer.."""
         known = {j: one for j, (_, one) in self._pasts.items() if one and j not in self._outvoted}
         return newest_lineage(known.values()), self.is_quorum(known)
 

@@ -1,7 +1,7 @@
 """Core. The double buffer of group commit: ops are collected here while a flush runs.
 
-`append` fills the current half; `take` returns it and starts an empty one, so data that is being
-written is never modified. Hadoop: EditsDoubleBuffer.
+`append` adds ops to a list; `take` returns them as one batch and starts an empty list, so data that
+is being written is never modified. Hadoop: EditsDoubleBuffer.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ class EditsDoubleBuffer:
         self._first_txid = 0
 
     def append(self, frames: bytes, first_txid: int, count: int = 1) -> None:
-        """Adds `count` encoded ops; their txids must follow those before them in this half."""
+        """Adds `count` encoded ops; their txids must follow those that are in the buffer."""
         if not self._count:
             self._first_txid = first_txid
         elif first_txid != self._first_txid + self._count:

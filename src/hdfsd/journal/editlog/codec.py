@@ -3,8 +3,9 @@
 `ops` declares the fields of each op. OP_ADD and OP_CLOSE, the most frequent ops, have faster code
 of their own, which the tests compare with the code that is derived from the declarations.
 
-A frame has the opcode in one byte, an i32 with the length of itself, the transaction id and the
-fields, the transaction id as an i64, the fields, and a CRC-32 of everything before it.
+A frame has five parts: the opcode in one byte, a length as an i32, the transaction id as an i64,
+the fields, and a CRC-32 of everything before it. The length counts its own four bytes, the
+transaction id and the fields.
 """
 
 from __future__ import annotations

@@ -6,8 +6,9 @@ A reader takes (data, pos) and returns (value, next pos); a writer takes a value
 Readers raise one of MALFORMED for invalid bytes. If a value is cut short, a reader may instead
 return a position beyond the data. `codec` detects that when it has read the op's last field.
 
-`utf8` is a u16 length and modified UTF-8, and `text` a vint length and UTF-8. The ids of a call are
-the client id after a u16 length and an i32 call id; without a client they are empty and -2.
+`utf8` is a u16 length and modified UTF-8, and `text` a vint length and UTF-8. An op that records
+its RPC stores the client id after a u16 length, and then the call id as an i32. If no client has
+asked for the op, the client id is empty and the call id is -2.
 """
 
 from __future__ import annotations

@@ -7,9 +7,9 @@ Class names are those of Hadoop's FSEditLogOp. The fields of a class are in the 
 An op that records its RPC ends with `client_id` and `call_id`, which need no `_field`. Times are in
 milliseconds since 1970, lengths in bytes. `fields` has the encodings of the fields.
 
-A new block is three operations: ALLOCATE_BLOCK_ID, SET_GENSTAMP_V2, ADD_BLOCK. CLOSE always has the
-inode id 0. Ids of striped blocks are negative, and their low 4 bits are 0. A directory's erasure
-coding policy and storage policy are extended attributes.
+Adding a block to a file takes three operations: ALLOCATE_BLOCK_ID, SET_GENSTAMP_V2, ADD_BLOCK.
+CLOSE always has the inode id 0. Ids of striped blocks are negative, and their low 4 bits are 0. A
+directory's erasure coding policy and storage policy are extended attributes.
 
 Inotify and `oev` show paths as they were logged (`namespace.edit_paths`). A replay skips the
 operations without effect that Hadoop skips, and logs a warning.

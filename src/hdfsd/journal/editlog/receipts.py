@@ -1,4 +1,5 @@
-"""Core. Receipts: edits that record a call whose own edits can't hold its ids. Enforces P4.
+"""Core. Defines receipts, which are extra edits that record the client id and call id of a call.
+With them, every NameNode recognises a repetition of the call. Enforces P4.
 
 Hadoop's format has fields for a call's ids in only some ops, and a call that changes nothing has no
 op at all. A receipt is the cancellation of a delegation token that never existed, so it changes
@@ -63,8 +64,8 @@ def encode_error(error: RemoteFault) -> bytes:
 
 @restated_in("edits::receipt")
 def encode(receipt: Receipt, txid: int) -> bytes:
-    """Returns the frame of a receipt. Half of a job's changes need one, so this writes the
-    token's fields directly instead of making an op."""
+    """Returns the frame of a receipt. About half of the changes that a typical application makes
+    need one, so this writes the token's fields directly instead of making an op."""
     client_id, call_id, wall_ms, outcome, reply = receipt
     fields = b"%b%b%b\0%b%b%c" % (
         _HEAD,
@@ -99,7 +100,7 @@ class CallReader:
     def __init__(self) -> None:
         self._leading: Receipt | None = None
         self.awaited_txid = 0
-        """The txid of the edit that the last receipt needs, or 0."""
+        """The txid of the edit that must follow the last receipt to complete its call, or 0."""
 
     def completed_by(self, op: EditOp, txid: int) -> Receipt | None:
         """Takes the next edit, and returns the call that it completes. A receipt overrides the ids

@@ -142,8 +142,9 @@ def is_torn(tail: bytes, offset: int, next_txid: int, fills: bytes = PADDING) ->
 
 
 def _lacks_checksum(frame: bytes, written_bytes: int) -> bool:
-    """Returns whether padding stands in place of the op's checksum, or of the end of the right one.
-    A difference of one bit is taken for damage."""
+    """Returns whether the write stopped before the end of the op's checksum, so that all or the
+    rest of the checksum is still padding. If the stored checksum is only one bit off, that counts
+    as damage."""
     body = frame[:-CHECKSUM_BYTES]
     right, stored = zlib.crc32(body), int.from_bytes(frame[-CHECKSUM_BYTES:])
     whole = body + right.to_bytes(CHECKSUM_BYTES)

@@ -1,4 +1,5 @@
-"""Core. Keeps a JournalNode that has missed a rewind out of every quorum. Enforces Q8.
+"""Core. Keeps a JournalNode that has missed a rewind out of every quorum. Enforces Q8. A rewind is
+a command that discards edits, such as a rollback, a restore or a salvage.
 
 A finalized segment is trusted even if only one JournalNode has it. So a JournalNode whose old
 directory was put back after a rollback or a restore could give discarded edits to readers, to a
@@ -41,8 +42,9 @@ CURE = (
 
 def era_at(promised: Epoch) -> int | None:
     """Returns the era of a journal with this promise, or None if the journal has never had a writer
-    or accepts none. A salvage or a restore promises the number before the first epoch of an era.
-    That only announces the era, which the next writer then begins."""
+    or accepts none. A salvage or a restore stores a promise that is one below the first epoch of a
+    new era. the first epoch of an era. The journal then still counts as part of the era before it,
+    until the next writer begins the new one."""
     return era_of(promised - 1) if 0 < promised < MOVED_EPOCH else None
 
 

@@ -1,9 +1,11 @@
 """Core. Decides whether two copies of the quorum journal have the same past. Enforces Q9.
 
-Each writer adds a timeline to the lineage of its predecessors, and every copy keeps the lineage.
-Two lineages contradict each other only if directories were put back to an earlier state. Missing
-knowledge is never a contradiction, because Hadoop's daemons keep no lineage.
-docs/contributors/quorum-journal.md explains their use.
+A timeline is the part of the log that one epoch has written, and a lineage is the list of the
+timelines so far. Each writer adds its own, and every JournalNode and name directory keeps a copy. A
+proposal records which copy of an unfinished segment a recovery has chosen. Two lineages contradict
+each other only if directories were put back to an earlier state. Missing knowledge is never a
+contradiction, because Hadoop's daemons keep no lineage. docs/contributors/quorum-journal.md
+explains their use.
 
 Two lineages contradict each other in these cases, none of which can arise in one history:
 
@@ -20,8 +22,8 @@ ignore earlier epochs. Two weaker rules cover such gaps and the limit of 128 tim
 JournalNode refuses lineages that do not reach back to its own. A syncer takes no later segments
 from a peer whose finalized segments overlap its own.
 
-A NameNode's lineage agrees with the journal if that assigns its last transaction to the same
-timeline, and no later proposal spans that timeline's start.
+A NameNode agrees with the journal if both lineages put the NameNode's last transaction into the
+same timeline, and no later recovery has chosen a segment that reaches across that timeline's start.
 """
 
 from __future__ import annotations
@@ -82,14 +84,17 @@ NOTHING_DECIDED = Decided()
 
 @dataclass(frozen=True)
 class Lineage:
-    """The knowledge that one copy has of its past. `bool` tells whether it has any timeline."""
+    """The knowledge that one copy has of its past. A lineage without timelines is false, and means
+    that nothing is known."""
 
     timelines: tuple[Timeline, ...] = ()
     complete_from: int = 0
-    """The epoch from which on no writer that has changed the log is missing."""
+    """The first epoch from which `timelines` is known to list every writer that has changed the
+    log."""
     decided: Decided = NOTHING_DECIDED
     has_diverged: bool = False
-    """Whether a writer or a majority has contradicted this copy, and none has agreed since."""
+    """Whether the lineage of a writer, or of a majority of the JournalNodes, has contradicted this
+    one. A later writer that agrees with it clears the flag."""
     proposals: tuple[Proposal, ...] = ()
     images: tuple[str, ...] = ()
     """A name directory lists here the digests of the images that this lineage describes."""
@@ -223,7 +228,8 @@ def contradiction(one: Lineage, other: Lineage) -> str:
 
 
 def _ignored_by(one: Lineage, other: Lineage) -> str:
-    """Returns a fact of `one` that the writers of `other` would have known in the same history."""
+    """Describes something that `one` records and `other` contradicts or lacks, although the writers
+    of `other` would have known it in the same history. Returns "" if there is nothing."""
     if one.has_diverged and one.epoch < other.complete_from:
         return f"the histories have diverged before epoch {other.complete_from}"
     if not one.shares_era(other):
@@ -254,8 +260,9 @@ def _ignored_by(one: Lineage, other: Lineage) -> str:
 
 
 def _recovered_otherwise(one: Lineage, other: Lineage) -> str:
-    """Returns a proposal of `other` that differs from a segment that was final before it. In the
-    same history, every later recovery finds the final copy on its quorum (P3)."""
+    """Describes a recovery in `other` that has chosen another copy of a segment than the one that
+    was already final in `one`, or returns "". In the same history, every later recovery finds the
+    final copy on its quorum (P3)."""
     decided = one.decided
     for proposal in reversed(other.proposals):
         epoch, first, last, seen_epoch = proposal
@@ -265,7 +272,8 @@ def _recovered_otherwise(one: Lineage, other: Lineage) -> str:
             continue
         spans_timelines = one.splits(first, min(last, decided.txid))
         is_longer = decided.ends_segment and last > decided.txid
-        # A shorter copy counts only once it is final, because a witness can still replace it.
+        # A shorter copy is a contradiction only once it is finalized. Until then, a later recovery
+        # can still replace it with the full copy of a JournalNode that was away.
         is_shorter = seen_epoch and last < decided.txid and other.decided == (epoch, last, True)
         if spans_timelines or is_longer or is_shorter or one.is_stale(first, seen_epoch):
             return f"epoch {epoch} recovered another copy of the final segment {first}"
@@ -273,8 +281,9 @@ def _recovered_otherwise(one: Lineage, other: Lineage) -> str:
 
 
 def diverged(lineages: Mapping[K, Lineage]) -> list[K]:
-    """Returns the copies that must be left out, so that the others agree. The copy with the most
-    opponents goes first; among equals, one that has diverged before, and then the older one."""
+    """Returns the copies that must be left out, so that the others agree. The copy that contradicts
+    the most others is left out first. In a tie, that is one that is marked as diverged, and
+    otherwise the one with the lower epoch."""
     left = dict(lineages)
 
     def doubt(name: K) -> tuple[int, bool, int]:

@@ -1,7 +1,7 @@
 """Core. Decides whether the JournalNodes were restored to the same transaction. Enforces P24.
 
-A restore ends with a short segment of its own, which the lists of segments show. JournalNodes
-copy missing segments from each other, so a journal may also have that of another restore.
+A restore ends with a short segment of its own, which the lists of segments show. JournalNodes copy
+missing segments from each other, so a journal may also hold the segment of another restore.
 """
 
 from __future__ import annotations
@@ -27,8 +27,8 @@ def not_restored(
     txid: int, manifests: Mapping[NodeId, Sequence[RemoteSegment]], silent: Mapping[str, str]
 ) -> dict[NodeId, TxId]:
     """Returns the last txid of each journal that was not restored to `txid`. Empty journals are
-    harmless. Raises QuorumLost if that depends on the `silent` ones, which come with their errors:
-    any one of them could bring discarded edits back."""
+    harmless. `silent` has the error of each journal that has not answered. Raises QuorumLost if the
+    result depends on those, because any of them could bring discarded edits back."""
     own = restore_segment(txid)
     ends = {name: max(s.last_txid for s in found) for name, found in manifests.items() if found}
     restored = [name for name in ends if own in manifests[name]]

@@ -81,7 +81,8 @@ BatchHead = tuple[Epoch, int, TxId, TxId]
 
 
 class Acceptor:
-    """The state of one journal between requests. `root` is its directory, used in messages."""
+    """The state of one journal between requests. `root` is its directory, used in messages. The
+    name is that of the role in Paxos."""
 
     def __init__(self, journal_id: str, root: str, state: JournalState) -> None:
         self.journal_id = journal_id
@@ -105,8 +106,8 @@ class Acceptor:
         self.durable_txid = state.highest_txid
         """The highest transaction that is synced; readers see nothing beyond it."""
         self.is_committed_confirmed = False
-        """Whether the committed txid comes from a writer. Its file has no checksum, so a value
-        from there may be corrected downwards (R5)."""
+        """Whether a writer has sent the committed txid since the journal was loaded. Otherwise the
+        value comes from a file without a checksum, and may be corrected downwards (R5)."""
         self._ipc_serial = -1
 
     # Each RPC of a writer has one method here, and all have the same signature.
@@ -356,7 +357,8 @@ class Acceptor:
         for segment in doomed:
             effects.append(SetAside(segment, ".trash"))
             del self.state.segments[segment.first_txid]
-        # A diverged journal keeps its mark, because it may differ from the others before `start`.
+        # A journal that has diverged keeps the lineage that says so, because it may also differ
+        # from the others before `start`.
         if not self.state.lineage.has_diverged:
             self.keep_lineage(UNKNOWN, effects)
         self.state.committed = TxId(start - 1)
@@ -488,8 +490,8 @@ class Acceptor:
     def _admit(
         self, info: qjournal.RequestInfoProto, effects: list[Effect], decided_txid: int = 0
     ) -> None:
-        """Checks a writer's request other than a batch, and stores its lineage (Q9). The request
-        shows that a final segment ends at `decided_txid`."""
+        """Checks a writer's request other than a batch, and stores its lineage (Q9). `decided_txid`
+        is the end of a segment that the request proves to be final, or 0."""
         self.check_ready()
         own, theirs = self.state.lineage, lineage_in(info)
         if (why := contradiction(own, theirs)) or (own.has_diverged and not theirs):
@@ -504,7 +506,8 @@ class Acceptor:
             self.keep_lineage(own.merged(theirs), effects)
 
     def keep_lineage(self, lineage: Lineage, effects: list[Effect]) -> None:
-        """Stores a lineage. A majority has promised its epoch, so this journal promises it too."""
+        """Stores a lineage. A majority has promised the lineage's newest epoch, so this journal
+        promises that epoch too if it has missed it."""
         if lineage.epoch > self.state.promised:
             self._check_era(Epoch(lineage.epoch))
             self._promise(Epoch(lineage.epoch), effects)
@@ -633,16 +636,19 @@ class Acceptor:
                 f"The log file {self.log_file(existing)} seems to contain valid transactions"
                 f" ; journal id: {self.journal_id}"
             )
-        # The same writer has started this segment before, so the request is a duplicate that a
-        # restart has hidden. Emptying the segment could lose an acknowledged transaction (J7).
+        # The same writer has started this segment before, so this request is a duplicate. Its
+        # serial number did not reveal that, because a restart forgets serial numbers. Emptying the
+        # segment could lose an acknowledged transaction (J7).
         if not existing.is_empty and epoch == self.state.writer_epoch:
             raise self.out_of_sync(
                 f"The log file {self.log_file(existing)} was written in epoch {epoch} already"
             )
 
     def _set_stale_copies_aside(self, before: TxId, effects: list[Effect]) -> None:
-        """Keeps a new writer epoch from making stale copies look current (Q9). A majority has
-        finalized all segments before the one that a writer starts."""
+        """Sets aside unfinished copies of earlier segments that a later writer has started again
+        (Q9). A journal stores only one writer epoch, so they would look current once that is
+        raised. They are not needed, because a majority has finalized all segments before the one
+        that a writer starts."""
         for segment in self.in_order():
             first = segment.first_txid
             is_unfinished = not segment.finalized and segment.last_txid and first < before
@@ -652,7 +658,8 @@ class Acceptor:
                 del self.state.segments[first]
 
     def _check_written_end(self, first: TxId, last: TxId, effects: list[Effect]) -> None:
-        # On a full disk, only the segment's padding makes room for the lineage of this request.
+        # The segment is trimmed before the lineage is stored, because on a full disk only the freed
+        # padding makes room for the lineage file.
         has_lineage = bool(effects) and isinstance(effects[-1], PersistLineage)
         effects.insert(len(effects) - has_lineage, CloseSegment(first, trim=True))
         self.open_first = None

@@ -240,7 +240,8 @@ def compared_txid(views: Iterable[PeerView], open_first: TxId | None) -> TxId:
 
 
 def from_first_gap(segments: Sequence[Segment]) -> Sequence[Segment]:
-    """Drops the leading segments that are finalized and directly followed by the next one."""
+    """Returns the segments from the last one before the first gap on, or from the first unfinished
+    one on. If there is neither, returns only the newest segment."""
     for place, (one, following) in enumerate(pairwise(segments)):
         if not one.finalized or one.last_txid != following.first_txid - 1:
             return segments[place:]

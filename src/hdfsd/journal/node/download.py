@@ -20,7 +20,8 @@ log = logging.getLogger(__name__)
 SILENCE_S = 0.5
 """How long a peer may send nothing if its segment is no longer wanted."""
 RESTARTS_S = 2, 8
-"""The silences after which a download is started again, before the time-out applies."""
+"""The seconds without data after which the first and the second attempt of a download are abandoned
+for a new one. The third attempt waits for the whole time-out."""
 
 
 class Downloader:
@@ -79,8 +80,9 @@ class Downloader:
     async def _download_while_wanted(
         self, url: str, file: AppendFile, is_wanted: Callable[[], bool]
     ) -> FrameScanner:
-        """Starts again if the peer stays silent. Its machine may have restarted, which nothing
-        shows on a connection that only receives."""
+        """Downloads the file, and starts again if the peer sends nothing. The peer's machine may
+        have restarted, and a connection that sends nothing itself never gets the reset that would
+        show this."""
         for limit_s in (*RESTARTS_S, math.inf):
             download, silent_s = asyncio.ensure_future(self._download(url, file)), 0.0
             try:

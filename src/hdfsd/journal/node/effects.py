@@ -84,7 +84,8 @@ class FinalizeSegment:
 
 @dataclass(frozen=True, slots=True)
 class SetAside:
-    """An effect that renames a segment's file by adding a suffix: ".empty" or ".trash"."""
+    """An effect that renames a segment's file by adding a suffix: ".empty", ".stale" or
+    ".trash"."""
 
     segment: Segment
     suffix: str
@@ -164,7 +165,8 @@ class InstallSynced:
 
 @dataclass(frozen=True, slots=True)
 class EndLearning:
-    """An effect that lets the journal vote from now on."""
+    """An effect that removes the file `learning-until`, so that a journal which was formatted from
+    its peers takes part in recoveries from now on."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,7 +4,8 @@ A journal that has lost a file, or the end of one, looks like a journal that nev
 inventory therefore lists the files and values that the journal's answers rely on. Each such entry
 is a claim. The inventory never claims more than is durable, or a crash would look like a loss: a
 claim is saved after the disk has changed and before the reply, and removed before the disk changes
-again. Only the promised epoch is saved first, so that a higher one on disk reveals another program.
+again. The promised epoch is the exception, and is saved here before its own file. A higher epoch in
+that file therefore shows that a program which ignores the inventory has used the journal.
 
 Hadoop's JournalNode and earlier releases ignore the file. If they have promised a later epoch, the
 inventory is outdated. If they have only written later segments, its claims no longer matter.

@@ -123,7 +123,8 @@ class HostedJournal:
         self.on_gap: Callable[[], None] = lambda: None
         """The journal calls this when a segment turns out to be missing or damaged."""
         self.fetching = asyncio.Lock()
-        """The lock of the directory `edits.sync`, which the syncer and a writer's requests use."""
+        """The lock of the directory `edits.sync`, into which both the syncer and a change of the
+        members download segments."""
         self.sync_status = SyncStatus()
         self.metrics = JournalMetrics()
         self.failure = ""

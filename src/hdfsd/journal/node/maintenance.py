@@ -74,7 +74,8 @@ class CorrectCommitted:
 
 @dataclass(frozen=True, slots=True)
 class FollowPeer:
-    """A request to take over what a peer knows, which must precede any copy of its segments."""
+    """A request to adopt a peer's lineage and committed txid. It must precede any copy of that
+    peer's segments."""
 
     lineage: Lineage
     confirmed_txid: TxId
@@ -100,7 +101,8 @@ def format_journal(
         )
     acceptor.check_membership(request)
     acceptor.abort_segment(effects)
-    # Retired JournalNodes still have their records, which later ones must outrank (M1).
+    # The membership record and its epoch survive the format. JournalNodes that have left the set
+    # still hold old records, and every later record must rank above those (M1).
     place = acceptor.state.place
     promised = NO_EPOCH if place is None else Epoch(place.record.epoch)
     has_edits = acceptor.state.has_edits or bool(acceptor.state.segments)
@@ -135,7 +137,8 @@ def follow_peer(acceptor: Acceptor, request: FollowPeer, effects: list[Effect]) 
         merged = state.lineage.merged(theirs)
         acceptor.keep_lineage(replace(merged, has_diverged=state.lineage.has_diverged), effects)
     if request.confirmed_txid > state.committed and not acceptor.is_committed_confirmed:
-        # If this journal was put back, no recovery may now rely on it for a shorter log (Q10).
+        # This journal may have been put back to an older copy. With the peer's committed txid, it
+        # reveals any recovery that would end the log earlier (Q10).
         effects.append(NoteCommitted(request.confirmed_txid))
         state.committed = request.confirmed_txid
     return _DONE

@@ -69,7 +69,8 @@ class JournalNode:
         self.process_name: Callable[[], str] = lambda: f"{self.rpc_address} {self.started_wall_ms}"
         """A function that returns a name that no other JournalNode process has (M7)."""
         self.check_disk: Callable[[str], None] = lambda base: None
-        """A function that raises StorageError if a base directory must not get a new journal."""
+        """A function that raises StorageError if a directory of journals must not get a new
+        journal."""
         self._edits_dir_of = edits_dir_of
         self._disk = disk
         self._http = http

@@ -70,7 +70,8 @@ class Peer:
             RpcClient(network, address, protocol, user=user, dice=dice)
             for protocol in (INTER_QJOURNAL_PROTOCOL, QJOURNAL_PROTOCOL)
         )
-        # The protocol between JournalNodes lacks the calls of the check.
+        # InterQJournalProtocol lacks the methods that `StrangerCheck` calls, so the check uses the
+        # second connection.
         self._inter.vet = lambda _: self._vet()
         self._check = StrangerCheck(journal_id, storage)
 
@@ -81,8 +82,8 @@ class Peer:
         self, since_txid: int = 0, known: Mapping[TxId, Segment] | None = None
     ) -> PeerView:
         """Reads the peer's manifest. Raises HdfsdError if the peer is unreachable or not formatted,
-        or its answer is invalid. The view leaves out the `known` segments, except among the newest
-        ones."""
+        or its answer is invalid. To keep the view small, it leaves out old segments of which
+        `known` has an equal, undamaged copy."""
         request = qjournal.GetEditLogManifestRequestProto(
             jid=self._jid(), sinceTxId=since_txid, inProgressOk=True
         )

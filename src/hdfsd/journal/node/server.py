@@ -46,7 +46,7 @@ class JournalNodeServer:
         policy: CallPolicy | None = None,
     ) -> None:
         """Creates the server. `make_handler` returns the handler of the HTTP address
-        (web.daemons.journalnode_pages), and `user` is the name sent to peers."""
+        (daemons.web.daemons.journalnode_pages), and `user` is the name sent to peers."""
         self._settings = settings
         self._ports = ports
         self._make_handler = make_handler

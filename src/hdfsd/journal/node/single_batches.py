@@ -19,8 +19,8 @@ from hdfsd.protocol.rpc.runs import NONE_ANSWERED, Answered, Run
 
 
 def answer_single_batch(node: JournalNode, run: Run) -> Answered:
-    """Answers a run of `journal` requests if it holds a single batch. Batches that arrive together
-    are left to the queue, where they share a sync."""
+    """Answers the `journal` requests that have arrived together (`run`) if they are a single batch.
+    Batches that arrive together are left to the queue, where they share a sync."""
     if len(run.events) > 1 or (found := native.extension.read_batch(run)) is None:
         return NONE_ANSWERED
     (journal_id, head, edits), answered = found

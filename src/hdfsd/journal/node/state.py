@@ -67,7 +67,8 @@ class JournalState:
     accepted: dict[TxId, Accepted] = field(default_factory=dict)
     has_current: bool = False
     siblings: frozenset[str] = frozenset()
-    """The directories of an upgrade beside `current/`, by their names in storage.upgrade_states."""
+    """The directories of an upgrade beside `current/`, by their names in
+    base.storage.upgrade_states."""
     previous: StorageInfo | None = None
     """The storage information of `previous/`, the state before an upgrade."""
     has_edits: bool = False

@@ -95,7 +95,8 @@ class JournalStore:
         """A function that raises StorageError if the directory must not be formatted."""
         self.configured: frozenset[Address] = frozenset()
         self.declared_size = 0
-        """The JournalNodes that the site file names for this journal, and their number."""
+        """`configured` has the JournalNodes that the site file names for this journal, and
+        `declared_size` is the number of JournalNodes that the site file states."""
         self._disk = disk
         self.clock = clock
         self._mode = directory_mode
@@ -179,8 +180,9 @@ class JournalStore:
         return state
 
     async def _forget_former_set(self, state: JournalState) -> None:
-        """Drops the stored members and size if the site file has others by now. Under Hadoop, an
-        operator changes the set by editing that file and by copying directories."""
+        """Drops the stored members and their number if the site file contradicts them. This is
+        called after Hadoop's JournalNode has used the directory, under which an operator changes
+        the set only by editing the site file and copying directories."""
         record = state.membership
         if record and not record.target and self.configured not in (set(), set(record.members)):
             log.warning("%s forgets its former JournalNodes %s", self.root, record.describe())
@@ -410,7 +412,7 @@ class JournalStore:
                 raise AssertionError(f"{effect} is not an effect for the store")
 
     def has_room(self, count: int) -> bool:
-        """Returns whether so many bytes, and a terminator after them, fit into the padding."""
+        """Returns whether `count` bytes, and a terminator after them, fit into the padding."""
         return self._offset + count < self._size
 
     async def make_room(self, count: int) -> None:

@@ -51,7 +51,8 @@ class SyncOptions:
 
 @dataclass(frozen=True, slots=True)
 class _Compared:
-    """The result of a complete round: this state has what these peers have before `txid`."""
+    """The result of a complete round: the journal with this `state` has every segment that `peers`
+    have before `txid`."""
 
     state: JournalState
     peers: frozenset[Address]
@@ -153,7 +154,8 @@ class JournalSyncer:
             self._turn += 1
 
     async def _peers_behind_name(self, search: SeatSearch) -> tuple[Address, ...]:
-        """Returns the other seats, with the vacant ones, or none if they are not certain."""
+        """Returns the addresses of the other JournalNodes behind the shared name, with a
+        placeholder for each that is missing. Returns no addresses if the set is not certain."""
         seating = await search.run()
         found = seats.others(seating.nodes, self._node.is_own_address)
         if seating.record is not None:
@@ -265,7 +267,8 @@ class JournalSyncer:
         sources = {source for wanted in steps.wanted for source in wanted.sources}
         is_restarted = journal.is_open and not journal.acceptor.is_committed_confirmed
         for address, view in views.items():
-            # A journal that hears a writer learns the same from that writer.
+            # A journal that a writer has reached since its start gets the lineage from that writer.
+            # It needs a peer's lineage only before it copies that peer's segments.
             if peers[address].lineage and (address in sources or is_restarted):
                 request = FollowPeer(peers[address].lineage, view.confirmed_txid)
                 await journal.perform("follow_peer", request)
@@ -344,8 +347,9 @@ class JournalSyncer:
         peers: Mapping[Address, Peer],
         ask: Callable[[Peer], Coroutine[Any, Any, T]],
     ) -> list[tuple[Address, T | HdfsdError]]:
-        """Returns the answer or error of each peer. A JournalNode's second answer is an error, and
-        so is an answer of this JournalNode (N3), or one from another history (Q8, Q9)."""
+        """Returns the answer or error of each peer. An answer counts as an error if the same
+        JournalNode has answered under another address, if it comes from this JournalNode itself
+        (N3), or if the peer has another history (Q8, Q9)."""
         answered = {self._node.identity: "this one"}
         state = journal.acceptor.state
 

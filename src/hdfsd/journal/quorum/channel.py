@@ -155,15 +155,19 @@ class JournalChannel:
         self.lineage: Callable[[], Lineage] = lambda: UNKNOWN
         """The function that returns the writer's lineage, which all requests but batches carry."""
         self.may_be_outdated = True
-        """Whether the journal may have had no writer since its start (Q10)."""
+        """Whether the JournalNode reports that no writer has started a segment since it started.
+        Its directory may then have been put back to an older copy without anybody noticing
+        (Q10)."""
         self.identity = ""
         """The identity of the JournalNode that has answered last (N3)."""
         self.twin = ""
         """Why the channel is not used, if another channel leads to the same JournalNode."""
         self.on_identity: Callable[[JournalChannel], None] = lambda channel: None
-        """The function that sets `twin` after an answer."""
+        """The function to call after each answer. It compares `identity` with that of the other
+        channels, and sets `twin`."""
         self.size: JournalSize | None = None
-        """The number of seats, if the JournalNodes share a name (N1)."""
+        """The number of JournalNodes behind a shared name, which the start of each segment tells
+        the JournalNode to store. It is None if the site file lists the JournalNodes (N1)."""
         self._client = RpcClient(
             network, address, QJOURNAL_PROTOCOL, user=user, dice=dice, limits=LIMITS
         )
@@ -177,8 +181,9 @@ class JournalChannel:
         self._serial = 0
         self._generation = 0
         self._started_generation = 0
-        """`_generation` counts the segments that the writer has begun, so that a late failure in an
-        earlier one is ignored. This is its value when the journal last confirmed a start."""
+        """The value of `_generation` when the journal last confirmed the start of a segment.
+        `_generation` counts the segments that the writer has begun, so that a late failure in an
+        earlier segment is ignored."""
         self._failed_generation = -1
         """The value of `_generation` for the last batch that has failed."""
         self._batch_head = qjournal.JournalRequestProto()
@@ -206,7 +211,8 @@ class JournalChannel:
 
     @property
     def is_recovering(self) -> bool:
-        """Whether requests wait behind a recovery, whose download may have lost its source."""
+        """Whether an acceptRecovery is unanswered. It holds up all later requests, and may last
+        long if the JournalNode from which it downloads has stopped."""
         return any(request.method == "acceptRecovery" for request in self._in_flight)
 
     def _identify(self, answer: Message) -> None:
@@ -261,8 +267,9 @@ class JournalChannel:
     # The requests of a writer are sent in order.
 
     def begin_epoch(self, epoch: Epoch) -> None:
-        """Gives up the requests of the former epoch. A queued one would be sent in the new epoch,
-        which may propose another copy (Q2), and an unanswered one would hold that epoch up (Q7)."""
+        """Switches to `epoch`, and gives up the requests of the former one. A queued request would
+        otherwise be sent under the new epoch, whose recovery may have chosen another copy of the
+        segment (Q2). An unanswered request would delay those of the new epoch (Q7)."""
         if epoch != self.epoch:
             unsent, self._waiting, self._in_flight = self._waiting, deque(), deque()
             for request in unsent:
@@ -273,7 +280,8 @@ class JournalChannel:
         self.has_begun = False
 
     def continue_epoch(self, channels: Sequence[JournalChannel]) -> None:
-        """Joins the epoch of other channels, one of which may have led to this JournalNode."""
+        """Makes a new channel use the writer's current epoch. One of `channels` may have reached
+        the same JournalNode at its former address, so the serial numbers continue above theirs."""
         self.begin_epoch(channels[0].epoch)
         self._serial = max(channel._serial for channel in channels)
 
@@ -455,8 +463,8 @@ class JournalChannel:
             reason = f"write of txns {edits.first_txid}-{edits.last_txid} failed: {error}"
             self._mark_out_of_sync(reason, request.generation)
         elif edits.last_txid > self.acked_txid and request.generation != self._failed_generation:
-            # A JournalNode acknowledges each transaction once. After a failed batch, another
-            # channel to the same JournalNode may have got that acknowledgement (N3).
+            # After a failed batch, no acknowledgement in this segment counts. The JournalNode may
+            # have received that batch under a second address, and would then count twice (N3).
             self.acked_txid = edits.last_txid
             if self.acked_txid > self.committed_txid:
                 self.on_change()

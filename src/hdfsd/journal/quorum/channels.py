@@ -146,7 +146,8 @@ class JournalChannels:
         return channel
 
     async def following(self, read: Callable[[], Awaitable[T]]) -> T:
-        """Repeats `read` until no answer has shown a higher record than the one in use (M6)."""
+        """Returns the result of `read` from the current JournalNodes. If an answer reveals a newer
+        membership record than the one in use, switches to it and calls `read` again (M6)."""
         while True:
             await self.seats.find()
             record = self.known.record

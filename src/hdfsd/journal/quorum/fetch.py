@@ -80,7 +80,8 @@ class SegmentStream:
         return Run(since_txid, count, b"".join(pieces)) if count else None
 
     def put_back(self, run: Run) -> None:
-        """Makes `take` return its last transactions again."""
+        """Takes back `run`, the end of what `take` has returned, so that the next call returns it
+        again."""
         if self._ready is not None:
             run = Run(run.first_txid, run.count + self._ready.count, run.data + self._ready.data)
         if run.count:

@@ -1,7 +1,9 @@
 """Core. Sums up what the JournalNodes that promise a new epoch know about earlier writers (P2).
 
-A writer's confirmation needs a majority, so at least one of these JournalNodes took part in the
-last one. That confirmation began before the latest time at which any of them heard a writer.
+An active NameNode answers reads only for a short time after a majority of the JournalNodes has
+confirmed it as their writer. At least one JournalNode that promises the new epoch took part in the
+last such confirmation. So that confirmation began before the latest time at which any of them heard
+a writer, and the new NameNode can work out when it expires.
 """
 
 from __future__ import annotations
@@ -19,7 +21,7 @@ class FormerWriter:
     """The evidence about the writers of all earlier epochs."""
 
     heard_ms: int
-    """A time on this process's clock after which none of their confirmations began."""
+    """A time on this process's clock after which no confirmation of an earlier writer began."""
     is_connected: bool | None = None
     """Whether a JournalNode still has the connection on which a segment was being written. It is
     None if the journal does not say."""

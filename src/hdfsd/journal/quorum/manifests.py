@@ -39,7 +39,8 @@ async def read_manifests(
     votes.require(f"getEditLogManifest({since_txid})", timeout_ms)
     count_max = channels.settings.sizes.manifest_segments if first_only else None
     if in_progress_ok:
-        # One copy proves a finalized segment; the others are read if that copy is damaged.
+        # One manifest is enough to prove a finalized segment. The other answers are still awaited
+        # briefly, because their copies are needed if that one is damaged.
         oldest = _segments(votes.answers, count_max) if first_only else {}
         sources = durable_edits.chain(since_txid, oldest, channels.nodes.copies_needed)
         # Another answer can't lengthen an unfinished segment on whose end a majority agrees.

@@ -1,19 +1,22 @@
 """Driver. Changes the set of JournalNodes while their writer goes on. Enforces M5 and M7.
 
-A new JournalNode has 10 seconds for its first answer, or a twelfth of
-`dfs.qjournal.get-journal-state.timeout.ms` if that is longer.
+A change goes from the present members to the target set, through the states `copying` and `joint`
+of docs/contributors/journal-membership.md. A new JournalNode has 10 seconds for its first answer,
+or a twelfth of `dfs.qjournal.get-journal-state.timeout.ms` if that is longer.
 
-After it has stored `copying`, the NameNode formats the joining JournalNodes. The target set fetches
-the finalized segments, and the log is rolled until the open segment is short. If the last fetch
-takes too long, the next segment starts on the old set, and the copying continues.
+After the NameNode has stored the record `copying`, it formats the joining JournalNodes. The target
+set fetches the finalized segments, and the log is rolled until the open segment is short. If the
+last fetch takes too long, the next segment starts on the old set, and the copying continues.
 
-No edits are lost, because the target set has every segment when it takes over (M5). An
-unacknowledged rest of an older segment may be on a minority of the old set that is a majority of
-the new one; the finalized copies have replaced it by then.
+No edits are lost, because the target set has every finalized segment when it takes over (M5). Some
+old members may hold an unfinished copy of an older segment, with edits that were never
+acknowledged. They are a minority of the old set, but may be a majority of the target set, so the
+finalized copy must replace theirs before the switch.
 
-No JournalNode is formatted too late. A writer that was frozen may send its request to join much
-later. If the JournalNode has become a member since, it has promised a higher epoch. If it has also
-lost its disk, it runs in another process (M7).
+A late request to join never erases a member. A writer that was frozen may send that request long
+after it was replaced. If the JournalNode has become a member since, it has promised a higher epoch
+and refuses. If it has lost its disk and that promise, it runs in another process than the one that
+the request names, and refuses too (M7).
 """
 
 from __future__ import annotations
@@ -48,14 +51,15 @@ log = logging.getLogger(__name__)
 
 COMMANDS = ("add", "remove", "replace", "resume", "undo")
 PAUSES_MS = (0, 0, 100, 100, 100, 100, 200, 400, 800, 1600, 3200)
-"""How long writes may wait for the copy of the last segment in each roll. The first rolls only
-shorten the open segment."""
+"""How long writes may be held up in each roll of the log, while the target set copies the segment
+that has just ended. A roll with 0 attempts no switch, and only makes the open segment short."""
 LEAVING_MS = 1_000
 """How long a change waits for a JournalNode that leaves and may be down."""
 JOINING_MS = 10_000
 """How long a change waits for the first answer of a new JournalNode, which may not run at all."""
 JOINING_DIVISOR = 12
-"""If a site raises the survey's time limit, a new JournalNode gets that limit divided by this."""
+"""A new JournalNode gets `dfs.qjournal.get-journal-state.timeout.ms` divided by this number for its
+first answer, if that is longer than JOINING_MS."""
 T = TypeVar("T")
 Roll = Callable[[], Awaitable[object]]
 
@@ -106,7 +110,8 @@ class _Change:
             self._wait.cancel()
 
     async def _unless_stopped(self, work: Awaitable[T]) -> T:
-        """Awaits requests that may be given up like after a timeout. Raises IOFault."""
+        """Awaits `work`, which must be safe to abandon. Raises IOFault if `stop` is called before
+        it ends."""
         self._wait = wait = asyncio.ensure_future(work)
         if self.is_stopped:
             wait.cancel()
@@ -165,7 +170,8 @@ class _Change:
                 raise IOFault(f"{node} can't join: {error}") from error
 
     async def _survey(self, *, is_first: bool = False) -> Mapping[Address, Surveyed]:
-        """Asks both sets. All of the target set and a majority of the members must answer."""
+        """Asks the members and the target set for their state and their finalized segments. All of
+        the target set and a majority of the members must answer."""
         channels, record = self._channels, self._record
         timeout_ms = channels.settings.journal_state_ms
         request = channels.requests.for_journal(qjournal.IsFormattedRequestProto())

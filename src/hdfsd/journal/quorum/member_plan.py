@@ -102,7 +102,8 @@ def _diverged(record: Membership, found: Mapping[Address, Surveyed]) -> list[Add
 def _witnesses(
     record: Membership, found: Mapping[Address, Surveyed], storage: StorageInfo
 ) -> list[Address]:
-    """Returns the members whose segments count: they are complete, and of one era (Q8)."""
+    """Returns the members whose lists of segments can be trusted. They have this namespace, are not
+    catching up after a lost disk, and have missed no rewind (Q8)."""
     diverged = _diverged(record, found)
     answering = (node for node in record.members if node in found and node not in diverged)
     return [node for node in answering if _is_complete(found[node], storage)]

@@ -1,14 +1,15 @@
 """Driver. Stores a writer's membership records on the JournalNodes. Enforces M3 and M4.
 
-A retired majority can't write. Before a writer leaves a set, `joint` is on a majority of it (M3,
-M4). Every later majority of that set contains a JournalNode with this record or a higher one, which
-refuses a writer that knows less (M1, M2). A writer that knows `joint` also needs a majority of the
-target set, and so meets every writer that uses only that set.
+JournalNodes that have left can't serve an outdated writer. Before a writer leaves a set, the record
+`joint` is on a majority of that set (M3, M4). Every later majority of the set contains a
+JournalNode with this record or a higher one, which refuses a writer that knows only a lower record
+(M1, M2). A writer that knows `joint` also needs a majority of the target set, so its quorums
+overlap with those of every writer that uses only the target set.
 
-A forgotten record does not come back. A writer may die when `joint` is on a minority, and its
-successor may not see that record. The successor stores `copying` in its higher epoch before it
-writes (M3), which outranks the forgotten record. So a takeover finishes a change only if nothing
-was written since the target set was complete.
+A record that has reached only a minority never takes effect later. A writer may die when `joint` is
+on a minority, and its successor may not see that record. The successor stores `copying` in its
+higher epoch before it writes (M3), which outranks the record that it has missed. So a takeover
+finishes a change only if nothing was written since the target set was complete.
 """
 
 from __future__ import annotations
@@ -38,7 +39,8 @@ class MemberRecord:
         self.is_settled = True
         """Whether `current` is known to be on a quorum."""
         self.farewells: dict[Any, asyncio.Future[Any]] = {}
-        """The replies of the JournalNodes that the last record has left out."""
+        """The pending replies of the JournalNodes that have just left the set. They get the new
+        record too, so that they can direct outdated NameNodes to the members."""
         self._informed: dict[JournalChannel, Membership] = {}
 
     async def take_over(self, epoch: Epoch) -> None:

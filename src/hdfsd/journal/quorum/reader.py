@@ -182,8 +182,9 @@ class QuorumReader:
         return EditsChunk(since_txid, count, tail.run.data, layout_version, is_end=count < max_txns)
 
     async def _from_segments(self, since_txid: TxId, max_txns: int) -> EditsChunk:
-        """Reads segment files over HTTP. An attempt that silent journals have spoilt is repeated
-        with new manifests and twice the time-out, up to the configured limits (Q7)."""
+        """Reads segment files over HTTP. An attempt that fails because JournalNodes do not answer
+        in time is repeated with new manifests and twice the time-out, up to the configured limits
+        (Q7)."""
         clock, settings = self._channels.clock, self._channels.settings
         limit_ms = max(settings.http_connect_ms, settings.http_read_ms)
         self._timeout_ms = FIRST_TIMEOUT_MS

@@ -34,7 +34,8 @@ from hdfsd.journal.quorum.writer import QuorumWriter
 log = logging.getLogger(__name__)
 
 CALM_S = 120
-"""How long `stall_ms` stays doubled after a stall."""
+"""After a stall, the writer waits twice as long for silent JournalNodes (`stall_ms`). That wait
+returns to its usual length after this many seconds without another stall."""
 
 
 @dataclass(slots=True)
@@ -141,7 +142,8 @@ class ReconnectingWriter:
         return done
 
     async def confirm(self) -> None:
-        # A recovery is no confirmation, because it may have begun before this call.
+        # The request is repeated after a recovery. Only answers to a request that was sent after
+        # this call began prove that there is no later writer.
         while True:
             writer, begun_s = self._writer, asyncio.get_running_loop().time()
             try:

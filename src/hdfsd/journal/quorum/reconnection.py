@@ -47,14 +47,17 @@ class Reconnection:
         self.epoch = promised
 
     def stall_ms_after(self, stall_ms: int) -> int:
-        """Returns the longer wait for silent journals that follows a stall. A returned journal may
-        answer and still be unable to write, and new epochs then only burden the slow one."""
+        """Returns how long the next writer waits for silent JournalNodes after this one has
+        stalled. The wait doubles, because the JournalNode that seemed to be back may answer probes
+        and still be unable to write. Further epochs would then only add work for the slow
+        JournalNode."""
         return min(2 * stall_ms, self._timeout_ms // 2)
 
 
 @dataclass(frozen=True, slots=True)
 class WrittenLog:
-    """A writer that has lost its quorum compares the recovered log with these facts."""
+    """The transactions that a writer had handled when it lost its quorum: its first one, the last
+    that was acknowledged, and the last that it was given. The recovered log must fit them."""
 
     first_txid: int
     durable_txid: int

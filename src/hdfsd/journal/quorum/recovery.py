@@ -108,8 +108,9 @@ def overclaiming(answers: Sequence[PrepareAnswer]) -> set[NodeId]:
 
 
 def outvote(answers: Sequence[PrepareAnswer], needed: int) -> Sequence[PrepareAnswer]:
-    """Returns all answers. The committed txid of each `overclaiming` journal is set to 0, provided
-    that at least `needed` other journals have answered."""
+    """Returns the answers without the committed txids that lie beyond the best copy, which are set
+    to 0. If fewer than `needed` other journals have answered, the answers are returned
+    unchanged."""
     wrong = overclaiming(answers)
     if len(answers) - len(wrong) < needed:
         return answers

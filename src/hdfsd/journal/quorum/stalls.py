@@ -30,7 +30,8 @@ Outcomes = tuple[Set[NodeId], Mapping[NodeId, str]]
 
 @dataclass(frozen=True)
 class StallWatch:
-    """The watch over the request `what`, which is late after `stall_ms`, or never with None."""
+    """The watch over one request, whose name is `what`. The request is late after `stall_ms`; if
+    that is None, it is never late."""
 
     channels: JournalChannels
     what: str
@@ -65,7 +66,8 @@ class StallWatch:
     async def until_stalled(
         self, outcomes: Callable[[], Outcomes], timeout_ms: int, waited_ms: int = 0
     ) -> Stalled:
-        """Returns the error once the request has stalled. The caller cancels this wait."""
+        """Waits until the request has stalled, and returns the error to raise. If it never stalls,
+        this waits until the caller cancels it."""
         if self.stall_ms is None or self.stall_ms >= timeout_ms:
             return await asyncio.Future[Stalled]()
         channels, answer_ms = self.channels, self.stall_ms // 2
@@ -97,7 +99,8 @@ class StallWatch:
     async def _probe(
         self, channel: JournalChannel, answer_ms: int, alive_until_ms: dict[NodeId, int]
     ) -> None:
-        """Counts a journal as alive from each answer until the next one is `answer_ms` late."""
+        """Keeps asking a journal for its state. Each answer counts as a sign of life for twice
+        `answer_ms`, and an error withdraws that at once."""
         channels = self.channels
         while True:
             try:

@@ -31,7 +31,8 @@ from hdfsd.protocol.wire.storage_info import namespace_message
 log = logging.getLogger(__name__)
 
 WITNESS_MS = 500
-"""How long a takeover waits for the journals outside its quorum if it needs witnesses."""
+"""How long a takeover waits for the remaining JournalNodes after a quorum has answered, if that
+quorum may have forgotten edits. Those JournalNodes are called witnesses (Q10)."""
 SLOW_WITNESS_FACTOR = 4
 """How many times longer it waits for a witness that has answered an earlier step. That journal is
 reachable, and probably waits for its disk."""
@@ -47,7 +48,8 @@ class TakeoverDriver:
         members: MemberRecord,
         timeout_ms: int = 0,
     ) -> None:
-        """A writer that reconnects waits up to `timeout_ms` for a quorum to come back."""
+        """Prepares the takeover. `timeout_ms` is how long a writer that has lost its quorum waits
+        for a majority to come back."""
         self._machine, self._channels, self._members = machine, channels, members
         self._settings, self._clock = channels.settings, channels.clock
         self._return_ms, self._attempt_began_ms = timeout_ms, channels.clock.now_ms()
@@ -273,7 +275,8 @@ class TakeoverDriver:
     async def _await_results(
         self, votes: Tally[Any], replies: Replies, awaited: Set[NodeId], wait_ms: int
     ) -> None:
-        # With `replies` itself instead of a plain copy, failed journals would be asked again.
+        # `collect_more` would ask failed journals again if it got a `Repeatable`, so it gets a
+        # plain copy.
         await self._channels.counter.collect_more(
             votes, dict(replies), wait_ms, until=lambda votes: all(map(votes.has_result, awaited))
         )

@@ -108,10 +108,11 @@ class Takeover:
         self.restored: list[NodeId] = []
         """The journals that have had no writer since a restore."""
         self.first_txid = self.last_txid = TxId(0)
-        """The start of the newest segment, and the end of the recovered log."""
+        """`first_txid` is the start of the newest segment, and `last_txid` the end of the recovered
+        log."""
         self.decision = recovery.decide(())
         self.finished: Set[NodeId] = frozenset()
-        """The journals that had finalized the segment before."""
+        """The journals that had finalized the newest segment before this takeover."""
         self.bad_sources: set[NodeId] = set()
         """The journals whose copy the others could not fetch in an earlier attempt."""
         self._reached_txid = reached_txid
@@ -136,14 +137,16 @@ class Takeover:
         self._advance()
 
     def on_promises(self, votes: Tally[Any], token: int | None, now_ms: int) -> None:
-        """`token` names the new timeline. A writer that copies the edits of others has none."""
+        """Takes the answers to newEpoch. `token` is the random number of this writer's timeline, or
+        None for a command that only fills the journal with existing edits."""
         # A late answer may have shown that an earlier voter has diverged, so count again.
         answers = votes.require(f"newEpoch({self.epoch})")
         self.own_epoch, self._promisers = self.epoch, answers.keys()
         if token is not None:
             known, is_complete = votes.lineage()
             self.lineage = known.followed_by(Timeline(self.epoch, token), is_complete=is_complete)
-        # The promises of a further attempt describe this writer instead of its predecessor.
+        # Only the first attempt's answers describe the former writer. In a later attempt, the last
+        # writer that the JournalNodes have heard is this one.
         self.former_writer = self.former_writer or former_writer(answers.values(), now_ms)
         self.first_txid = _newest_segment(votes)
         self._advance()
@@ -170,7 +173,8 @@ class Takeover:
             self._give_up(QuorumLost(f"prepareRecovery({self.first_txid})", reasons))
         # If all have answered and no choice is possible, `decide` reports the lost edits (Q1).
         self.decision, self.finished = recovery.decide(copies), recovery.finalized_on(copies)
-        # An accepted copy has the epoch of its proposal, and only that proposal shows its origin.
+        # A copy that an earlier recovery has chosen carries the epoch of that recovery. Only the
+        # recovery's proposal says which epoch wrote the copy, so all known proposals are kept.
         known = {one for answer in votes.answers.values() for one in lineage_in(answer).proposals}
         self.lineage = self.lineage.with_proposals(known)
         if self.decision.segment is None:
@@ -187,7 +191,8 @@ class Takeover:
         self._advance()
 
     def on_end_found(self, last_txid: TxId) -> None:
-        # A segment is started only after the previous one, which these journals may have lost.
+        # A writer starts a segment only when the previous one is final. So the log reaches the txid
+        # before the newest segment, even if these journals have lost those edits.
         self._end_at(max(last_txid, TxId(self.first_txid - 1)))
         self._advance()
 
@@ -229,13 +234,15 @@ class Takeover:
             ends = (copy.segment.last_txid for copy in copies_in(votes) if copy.segment)
             if max(ends, default=self.first_txid - 1) < self._reached_txid:
                 return True
-        # A writer that reconnects knows every commit itself.
+        # A writer that reconnects knows which of its edits were committed, so it needs no witnesses
+        # merely because a JournalNode has restarted.
         is_doubtful = not self._is_reconnection and not restarted.isdisjoint(votes.answers)
         return is_doubtful or self._was_short
 
     def may_heal(self, votes: Tally[Any]) -> bool:
-        """Returns whether a writer that reconnects repeats a failed proposal, as after a full disk.
-        It must keep its epoch: with a higher one, it would overlook a rival in between (Q6)."""
+        """Returns whether newEpoch is sent again to journals that have refused it for a passing
+        reason, such as a full disk. Only a writer that reconnects does this. It can't try a higher
+        epoch instead, because it would not notice if another writer had used this one (Q6)."""
         spent = refusers(votes.failures, Refusal.EPOCH_SPENT, Refusal.OUTDATED_MEMBERS)
         return self.step is Step.PROPOSE and self._is_reconnection and not spent
 
@@ -257,7 +264,8 @@ class Takeover:
         if self.step is Step.FINALIZE:
             # A journal that has missed ACCEPT can finalize the segment only in a new epoch.
             return {*served, *refusers(failures, *Refusal)}
-        # The source downloads nothing, so it answers quickly unless something is wrong with it.
+        # The JournalNode that has the chosen copy need not download it. If even that one has not
+        # answered, or others can't fetch from it, a new epoch should choose another source.
         unserved = refusers(failures, Refusal.FETCH_FAILED)
         if unserved or source not in served:
             return self._voters.all.difference(failures, [source]).union(unserved)
@@ -275,12 +283,16 @@ class Takeover:
                 self._give_up(QuorumLost(f"another writer {verb} over after epoch {own}", later))
 
     def _left_out(self, votes: Tally[Any]) -> Set[NodeId]:
-        """Returns the bad sources, unless they must stand in for silent journals."""
+        """Returns the journals whose copies must not be chosen, because an earlier attempt could
+        not fetch them. While a quorum needs them because other journals are silent, the result is
+        empty."""
         have_responded = all(map(votes.has_result, self._voters.all - self.bad_sources))
         return self.bad_sources if have_responded or self.can_avoid_bad_sources(votes) else set()
 
     def _end_at(self, last_txid: TxId) -> None:
-        """Enforces Q10: the log ends before a durable transaction only if no journal has that."""
+        """Sets the end of the recovered log. It may lie before a transaction that this NameNode
+        knows to be durable only if every journal has taken part, and none has that transaction
+        (Q10)."""
         absent = self._voters.all - self._preparers
         unheard = absent or self._voters.all - self._promisers
         if last_txid < self._reached_txid and unheard:
@@ -318,7 +330,8 @@ def doubts_about(copies: list[recovery.PrepareAnswer]) -> dict[NodeId, str]:
 
 
 def _is_consistent_quorum(votes: Tally[Any], left_out: Set[NodeId]) -> bool:
-    """Returns whether a quorum remains without the journals that the best copy refutes (R5)."""
+    """Returns whether the answers are still a quorum without `left_out`, and without the journals
+    whose committed txid lies beyond the best copy (R5)."""
     return votes.is_won_without(left_out | recovery.overclaiming(copies_in(votes, left_out)))
 
 

@@ -66,7 +66,9 @@ class QuorumWriter:
         journal has answered (Q10)."""
         self._stall_watch: asyncio.Task[None] | None = None
         self._has_returned = False
-        """Whether a journal waits for the next segment. Batches are then watched a tick sooner."""
+        """Whether a JournalNode has come back and waits for the next segment. A batch is then
+        watched for a stall from the first check of its deadline on, and not only from the
+        second."""
         self._finalized: tuple[tuple[TxId, TxId], Replies] | None = None
         self._switched: asyncio.Future[None] | None = None
         self._state: WriterState[Waiter] = WriterState()
@@ -376,7 +378,8 @@ class QuorumWriter:
         return StallWatch(self._channels, what, stall_ms, self._usable_in_new_epoch)
 
     def _usable_in_new_epoch(self, progress: Progress) -> Set[NodeId]:
-        """A journal that has failed or is stuck in the last recovery needs a new recovery."""
+        """Returns the journals that a new epoch could use: those that have served the request, and
+        those that are alive but have failed it or are still busy with the last recovery."""
         stuck = {channel.journal for channel in self._journals if channel.is_recovering}
         return progress.served | (progress.alive & stuck.union(progress.failures))
 

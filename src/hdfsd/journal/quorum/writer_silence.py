@@ -1,7 +1,7 @@
 """Driver. Asks the JournalNodes how long they have not heard their writer, and how far it got.
 
 hdfsd's JournalNodes add that time to their answer to isFormatted. Hadoop's do not, so they never
-count toward a quorum of witnesses.
+count toward the majority that must report the silence.
 """
 
 from __future__ import annotations
@@ -17,7 +17,8 @@ from hdfsd.protocol.wire.attachments import details_in
 from hdfsd.protocol.wire.messages import qjournal
 
 CALL_MS = 5_000
-"""The time limit of the calls. They outlast their question, so that a slow login can finish."""
+"""The time limit of the calls. They go on after the caller has stopped waiting for their answers,
+so that a slow login can finish and the next call finds an open connection."""
 LAST_ANSWERS_MS = 20
 """The wait for further answers. It is short because one JournalNode may be on the lost machine."""
 

@@ -36,8 +36,8 @@ RESTARTED = "restarted"
 """The detail of an answer to getJournalState that says that no writer has started a segment since
 the journal was loaded. Its directory may have been put back to an older copy (Q10)."""
 CONFIRMED_TXID = "confirmed_txid"
-"""The detail of a manifest that repeats the committed txid if that has come from a writer, and not
-from a file that may be damaged."""
+"""The detail of a manifest that has the committed txid again, but only if the JournalNode got it
+from a writer. A value from its file may be damaged."""
 MISSES_JOURNALS = "misses_journals"
 """The detail of an active NameNode's status that says that the journals do not confirm it."""
 OUTDATED = "the writer knows an outdated set of JournalNodes"
@@ -131,7 +131,8 @@ class NodeStatus:
     process: str = ""
     """A random name of the JournalNode's process."""
     name: str = ""
-    """The address under which the last writer stored the record there."""
+    """The JournalNode's own address according to its stored membership record, or "" if it has
+    none."""
     namespace: str = ""
     """The journal's `namespace_of`; empty if it is not formatted."""
     has_edits: bool = False
@@ -182,7 +183,8 @@ def newest(*records: Membership | None) -> Membership | None:
 
 
 def attach(message: M, record: Membership | None, details: Mapping[str, Any] | None = None) -> M:
-    """Adds a stored record and details to a message, and returns the message."""
+    """Adds a membership record and details to a message, and returns the message. Details are named
+    values in a field that Hadoop ignores. A record of version 0 is left out."""
     if record is not None and record.version:
         with_json(message, "record", record.as_json())
     return with_details(message, details)

@@ -1,18 +1,20 @@
 """Core. Decides which JournalNodes a shared name stands for. Enforces N1 and N2.
 
-A journal has a fixed number of seats, and a quorum is a majority of them. The name service only
-fills the seats. A seat for which it has no address is vacant, and counts like a JournalNode that is
-down (docs/contributors/journal-membership.md).
+A shared name is one host name that leads to the addresses of all JournalNodes, as in Kubernetes. A
+journal has a fixed number of seats, one for each JournalNode, and a quorum is a majority of them.
+The name service only fills the seats. A seat for which it has no address is vacant, and counts like
+a JournalNode that is down (docs/contributors/journal-membership.md).
 
-Any majority of distinct JournalNodes meets any other, so processes need not agree on who has which
+Any two majorities of distinct JournalNodes overlap, so processes need not agree on who has which
 seat. A reader takes a new seating at once, and a writer between two segments. A JournalNode is
 recognised by an identity in its answers, which survives a restart and differs for a copied
 directory.
 
-Hadoop's JournalNode has no identity and stores no size. Under two IP addresses it promises an epoch
-and acknowledges a transaction only once, but other votes count it twice. That is safe with a list,
-whose majorities always share an address, and not with a shared name whose answer lacks another
-JournalNode.
+Hadoop's JournalNode has no identity, and does not store the number of seats. If it has two IP
+addresses, it still promises an epoch and acknowledges a transaction only once, but its other
+answers count twice. That is safe if the site file lists the addresses, because any two majorities
+of that list overlap. It is unsafe with a shared name, where the second address can take the seat of
+a JournalNode that the name service has left out.
 """
 
 from __future__ import annotations

@@ -132,8 +132,9 @@ class DirectoryReader:
 
     async def _from_listing(self, since_txid: TxId) -> list[SegmentInfo] | None:
         """Returns the durable part of the segment at `since_txid` without listing the directory.
-        Returns None if the last listing may be outdated: every roll and every recovery renames the
-        open segment, and hdfsd's also change the segment of the recorded end."""
+        Returns None if the last listing may be outdated. That shows in two ways: every roll and
+        every recovery renames the open segment, and with hdfsd's writer, `committed-txid` then
+        names another segment."""
         known, current = self._listing, self._current
         if known is None or self._clock.now_ms() - known.listed_ms >= self._late_ms:
             return None

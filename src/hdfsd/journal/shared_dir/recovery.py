@@ -49,8 +49,8 @@ SETTLE_MS = 5_000
 AGAIN_MS = 100
 READ_BYTES = 1 << 20
 UNSURE_READS_MAX = 16
-"""The number of reads at the end of a segment that may hold unsynced data. No more than that ever
-waits for one sync."""
+"""How many pieces of READ_BYTES at the end of a segment a recovery writes again, because they may
+never have been synced. A writer never has more data than that waiting for one sync."""
 
 
 class AsWriter(Protocol):

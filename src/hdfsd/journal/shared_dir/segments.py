@@ -1,4 +1,5 @@
-"""Core. What a shared directory holds, from the names of its files and its recorded end (P2, P6).
+"""Core. Works out which segments a shared directory holds, from the names of its files and from the
+recorded end, which is the content of `committed-txid` (P2, P6).
 
 The directory has Hadoop's files, and others that Hadoop ignores:
 
@@ -10,8 +11,8 @@ The directory has Hadoop's files, and others that Hadoop ignores:
   aside.
 
 Another machine may see a new name, a new end or a new content later than the others. So a reader
-relies on `committed-txid` for one segment only: under an old name it would read the transactions of
-a writer that was replaced.
+applies `committed-txid` only to the segment that this file names. In an earlier segment that still
+seems open, the same txids may be those of a writer that was replaced.
 """
 
 from __future__ import annotations
@@ -120,9 +121,10 @@ def moved_aside(names: Iterable[str], last_txid: int) -> list[SegmentFile]:
     """Returns the segments after `last_txid` that a recovery took for empty.
 
     If that recovery hung meanwhile, it may have moved a new segment of the same name, with
-    acknowledged transactions. They count if there is no other segment that begins like this one:
-    otherwise a writer that was replaced has written them. Segments with a `moving_name` come first,
-    because only earlier releases can move acknowledged transactions to a name such as `.empty`.
+    acknowledged transactions. Those transactions count only if no other segment has the same first
+    txid; otherwise a writer that was replaced has written them. Segments with a `moving_name` come
+    first, because only earlier releases can move acknowledged transactions to a name such as
+    `.empty`.
     """
     moving, aside = [], []
     for name in names:

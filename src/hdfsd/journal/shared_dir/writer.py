@@ -65,7 +65,7 @@ from hdfsd.journal.shared_dir.segments import (
 log = logging.getLogger(__name__)
 
 PUBLISH_MS = 200
-"""How often the recorded end is made durable, which shows it to other machines. It costs a sync."""
+"""How often `committed-txid` is synced. Other machines see a new value only after such a sync."""
 
 
 @dataclass(frozen=True, slots=True)

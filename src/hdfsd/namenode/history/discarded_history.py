@@ -1,4 +1,5 @@
-"""Core. What an active NameNode does about a history that was discarded. Enforces P23."""
+"""Core. Decides what an active NameNode logs after a rewind has discarded edits: it names a new
+history, skips the ids that may be in use, and cuts replicas that have grown. Enforces P23."""
 
 from __future__ import annotations
 
@@ -14,7 +15,9 @@ KEY_BYTES = 8
 
 
 def has_gone_back(state: NameNodeState, era: int) -> bool:
-    """Returns whether the namespace or the journal's era shows a rewind without a branch."""
+    """Returns whether a rewind has happened for which a new history must be begun: the namespace
+    has not skipped ids yet, or the journal's `era` is not the one that the namespace has
+    recorded."""
     return ways_back.is_pending(state.namespace) or era != _era(state)
 
 
@@ -45,8 +48,9 @@ def skip_ids(state: NameNodeState, wall_ms: int) -> None:
 
 
 def accept_loss(state: NameNodeState, wall_ms: int) -> None:
-    """Records `-safemode forceExit`. Replicas from the future reveal a rewind that no command has
-    announced, such as old directories that were copied into place."""
+    """Records `-safemode forceExit`. Replicas with a higher generation stamp than the namespace has
+    issued reveal a rewind that no command has announced, such as old directories that were copied
+    into place."""
     if state.log is not None and _reported_stamp(state) > state.namespace.gen_stamp:
         state.commit([_op_to_branch(state, state.log.last_txid + 1, _era(state))], 0)
         skip_ids(state, wall_ms)
@@ -62,8 +66,9 @@ def _reported_stamp(state: NameNodeState) -> int:
 def cut_grown_replicas(
     state: NameNodeState, now_ms: int, on_cut: Callable[[str], None]
 ) -> Generator[None, None, None]:
-    """Takes the next step for each block whose replicas still have discarded appends. `on_cut` gets
-    the path of each file that is finished."""
+    """Advances the recovery of each block whose replicas still contain appended bytes that a
+    restore has discarded. `on_cut` gets the path of each file whose replicas have been cut to their
+    length."""
     namespace, blocks, grown = state.namespace, state.blocks, state.blocks.reconciler.grown
     for block_id in list(grown.block_ids):
         yield

@@ -1,4 +1,5 @@
-"""Core. Decides whether name directories went on separately. Enforces P1 without a shared journal.
+"""Core. Decides whether two name directories have received different edits under the same txids,
+which messages call going on separately. Enforces P1 without a shared journal.
 
 A NameNode that starts without one of its directories may reuse transaction ids that only this
 directory has. The segments show that, whichever program wrote them. Checkpoints purge segments,
@@ -106,7 +107,7 @@ def _went_past(other: Content, start: Start, present: Sequence[Content]) -> bool
 
     `present` has the directories that list this start. Hadoop and older releases copy files between
     directories, but not the lists. So a file proves nothing if it may be a copy from `present`.
-    A start also proves nothing if it is older than the first entry in the directory's list.
+    Missing a start also proves nothing if it is older than the first entry in the directory's list.
     """
     if not other.starts or start.txid < other.starts[0].txid:
         return False

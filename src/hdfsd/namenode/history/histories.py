@@ -64,9 +64,10 @@ class History:
     after `origin.txid` must name it."""
     branch: Fork | None = None
     """The last fork that an active NameNode has logged, as the edit at `branch.txid`. A standby
-    that has the history before it follows it by replaying that edit."""
+    that is still in the former history enters the new one by replaying that edit."""
     pending: bytes | None = field(default=None, compare=False)
-    """The encoded ways_back.WayBack, until an active NameNode has skipped the lost ids."""
+    """The encoded `ways_back.WayBack` of a rewind after which no active NameNode has skipped the
+    ids of the discarded edits yet, or None."""
 
     def __str__(self) -> str:
         return f"{self.origin or ''}/{self.branch or ''}"

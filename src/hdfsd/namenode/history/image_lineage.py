@@ -1,9 +1,9 @@
 """Driver. Keeps the lineage of the images in each image directory. Enforces P24.
 
-A NameNode with HA loads only an image, and takes all later edits from the shared journal. The file
-is therefore written before each image gets its name. A command such as `-recover` has no lineage,
-so its image removes the file. Hadoop's NameNode ignores the file, even in a rollback, so the file
-names the images that it describes.
+A NameNode with HA loads only an image, and takes all later edits from the shared journal. So the
+file `hdfsd-lineage` needs to describe only the images, and is written before each image gets its
+final name. A command such as `-recover` has no lineage, so its image removes the file. Hadoop's
+NameNode ignores the file, even in a rollback, so the file names the images that it describes.
 """
 
 from __future__ import annotations
@@ -52,7 +52,8 @@ async def store_lineage(disk: Disk, current: str, lineage: Lineage) -> None:
 
 
 def for_new_image(disk: Disk, current: str, lineage: Lineage, txid: TxId) -> Lineage:
-    """Ties a lineage to the image of this txid, whose digest is stored, and to those before it."""
+    """Returns the lineage with the digests of the image at `txid` and of the newest images before
+    it. The image's .md5 file must exist already."""
     if not lineage:
         return lineage
     images = filter(None, map(files.parse_image, disk.list(current)))
@@ -62,8 +63,8 @@ def for_new_image(disk: Disk, current: str, lineage: Lineage, txid: TxId) -> Lin
 
 
 async def load_lineage(disk: Disk, directories: Iterable[str], image_txid: TxId) -> Lineage:
-    """Returns the lineage of the loaded image, and makes the files forget later transactions. These
-    come from the journal again, which may have been rewound.
+    """Returns the lineage of the loaded image, and removes the later transactions from the lineage
+    files. Those transactions come from the journal again, which may have been rewound.
 
     A file counts only if it names that image and reaches its txid. Otherwise its directory was
     away, or the image is from a program that keeps no lineage. The files of hdfsd 0.7.0 name no

@@ -38,7 +38,8 @@ class KnownLineage:
 
 
 def timeline_of_image(own: Lineage, txid: TxId) -> Timeline | None:
-    """Returns the timeline of the last transaction in an own image, if that is known."""
+    """Returns the timeline of the last transaction in one of this NameNode's images, if that is
+    known."""
     return own.timeline_at(txid) if txid <= own.decided.txid else None
 
 

@@ -148,7 +148,8 @@ class _Directory:
         self.history = history_after(disk, self._of_image, later)
 
     def contradicts(self, history: History) -> bool:
-        """Returns whether this directory goes past the last fork of a history without taking it."""
+        """Returns whether this directory has transactions after the last fork of `history`, but
+        does not contain that fork."""
         if (fork := history.last_fork) is None:
             return False
         if self._image_txid > fork.txid and not self._of_image.may_follow(history):

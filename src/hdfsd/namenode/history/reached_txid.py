@@ -39,7 +39,8 @@ def reached_txid(disk: Disk, storage: NameStorage) -> TxId:
             names += disk.scan(f"{directory}/{CURRENT}")
             one = NameStorage(disk=disk, image_dirs=[directory], edits_dirs=[])
             seen = max(seen, one.read_seen_txid())
-    # The first transaction of a segment is recorded before it is durable.
+    # At the start of a segment, seen_txid gets its first txid before that transaction is durable,
+    # so only the one before it is proved.
     begun = (files.inprogress_name(TxId(seen)), f"edits_{seen:019d}-")
     if seen and any(name.startswith(begun) for name in names):
         seen -= 1

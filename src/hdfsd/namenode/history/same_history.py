@@ -24,8 +24,8 @@ from hdfsd.namenode.state.state import NameNodeState
 from hdfsd.namenode.storage.name_directories import NameStorage
 
 TRUST_MS = 500
-"""Edits that arrive within this time after the last ones need no new comparison. A rewind takes
-longer, because it includes the start of a process."""
+"""The time for which a comparison stays valid while edits keep arriving. A journal can't be rewound
+and written again this fast, because that needs the start of a process."""
 IDLE_MS = 60_000
 """The interval of the comparisons while no edits arrive."""
 
@@ -208,7 +208,8 @@ async def _compare_head(
 
 
 def _may_be_restore(segment: SegmentInfo) -> bool:
-    """Returns whether the segment has the length of the one that a restore writes."""
+    """Returns whether the segment may be the record of a restore, which has exactly three
+    transactions."""
     return segment.last_txid == restore_segment(segment.first_txid - 1).last_txid
 
 

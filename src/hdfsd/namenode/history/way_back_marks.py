@@ -1,4 +1,5 @@
-"""Driver. The files that say that name directories were rewound. Enforces P23 and P24."""
+"""Driver. Keeps the marker files with which a command tells the next start that it has rewound the
+name directories. The code calls a rewind a way back. Enforces P23 and P24."""
 
 from __future__ import annotations
 
@@ -24,7 +25,7 @@ def is_way_back_marked(disk: Disk, storage: NameStorage) -> bool:
 
 
 class WayBackMarks:
-    """The marks that a NameNode has found at its start, or has added since."""
+    """The marker files that a NameNode has found at its start, or has added since."""
 
     def __init__(self, disk: Disk, storage: NameStorage) -> None:
         self._disk = disk

@@ -1,4 +1,5 @@
-"""Core. The edits with which a namespace continues after a rewind. Enforces P23.
+"""Core. Builds the edits with which a namespace continues after a rewind, also called a way back.
+Enforces P23.
 
 Nobody knows which ids the discarded history has used, and a second restore knows nothing of the
 first. So the counters jump to a value that is derived from the clock, which runs faster than any
@@ -43,14 +44,16 @@ _SKIP_END = 1 << 58
 
 @dataclass(frozen=True, slots=True)
 class WayBack:
-    """A return to an earlier state. Only a restore knows these details."""
+    """A rewind of the namespace. Only a restore fills in the fields; other rewinds leave them
+    empty."""
 
     txid: int = 0
     taken_ms: int = 0
     """The time of the backup."""
     appends_end: int = 0
     truncated: Sequence[int] = ()
-    """This field and `appends_end` become those of the StampGap."""
+    """This field and `appends_end` are copied to the `StampGap` of the rewind, which explains
+    them."""
 
     def encode(self) -> bytes:
         return json.dumps(asdict(self)).encode()
@@ -87,7 +90,8 @@ def skipped_inodes(ns: Namespace) -> int:
 
 
 def copies_on_truncate(ns: Namespace) -> bool:
-    """Returns whether a backup may rely on blocks that only grow."""
+    """Returns whether a truncation must copy its block instead of cutting it. That is so once a
+    backup may exist, whose restore relies on blocks that have only grown."""
     return _get(ns, GAPS) is not None
 
 
@@ -134,8 +138,9 @@ def _beyond(counter: int, clock: int) -> int:
 
 def _ops_to_skip_tokens(ns: Namespace, now_ms: int, secret: bytes) -> list[EditOp]:
     """Returns the edits that advance the counters of delegation tokens and their keys. These
-    counters have 32 bits and wrap, so the clock decides the length of the jump instead of its end.
-    A length recurs after 12 days, when earlier tokens have normally expired."""
+    counters have 32 bits and wrap, so they can't jump to a value that is derived from the clock.
+    Instead, the clock decides how far they jump. The same distance recurs after 12 days, when
+    earlier tokens have normally expired."""
     state = ns.retained
     key_id = int32(uint32(state.delegation_key_id + (1 << 16) + now_ms // 64 % (1 << 24)))
     number = int32(uint32(state.delegation_sequence_number + (1 << 28) + now_ms % (1 << 30)))

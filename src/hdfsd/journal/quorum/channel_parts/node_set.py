@@ -17,10 +17,12 @@ from hdfsd.journal.rules.voters import Voters, majority
 
 
 class KnownMembers:
-    """The highest membership record that a process has seen, and its last seating."""
+    """The newest facts that a process has about the set of JournalNodes. All of its channels share
+    one instance."""
 
     def __init__(self, timeout_ms: int = 0) -> None:
-        """`timeout_ms` is how long a request without a majority waits for further records."""
+        """`timeout_ms` is how long a read that has found no majority waits for the remaining
+        answers, one of which may name newer members."""
         self.timeout_ms = timeout_ms
         self.record: Membership | None = None
         self.seating: seats.Seating | None = None

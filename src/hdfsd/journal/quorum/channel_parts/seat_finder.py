@@ -55,8 +55,9 @@ class SeatFinder:
             await asyncio.wait([self._searching])
 
     async def find(self) -> None:
-        """Fills the seats if the JournalNodes share a name. Only the first search of a process is
-        awaited. Raises QuorumLost if the number of JournalNodes is not certain (N2)."""
+        """Finds the JournalNodes behind a shared name, and starts to use them unless a writer is
+        active. This waits only until the process has found them once. Raises QuorumLost if their
+        number is not certain (N2)."""
         if self._nodes.has_seats and self._known.seating is None:
             await asyncio.wait([search := self._start_search()])
             if doubt := "the connections were closed" if search.cancelled() else search.result():
