@@ -16,8 +16,8 @@
     ├── StorageError           a directory can't be used as it is: missing, locked, foreign, full
     └── InvariantBroken        never caught: the process stops
 
-There are two kinds, never mixed: what a caller can handle, and what must stop the process. Clients
-decide by the Java class in `exceptionClassName`, and need no stack trace.
+A caller may handle any of these errors except InvariantBroken, which must stop the process. Clients
+decide what to do by the Java class in `exceptionClassName`, and need no stack trace.
 """
 
 from __future__ import annotations
@@ -366,7 +366,8 @@ class HostUnknown(ConnectFailed):
 
 
 class WrongHost(ConnectFailed):
-    """The last good address of a host belongs to another daemon. The call has had no effect."""
+    """The host's name can't be resolved, and the address that it had before now belongs to another
+    daemon. The call has had no effect."""
 
 
 class OtherCluster(WrongHost):
@@ -431,7 +432,8 @@ class RefusedKeytab(ConfigError):
     def __init__(self, message: str, try_again: Callable[[], object]) -> None:
         super().__init__(message)
         self.try_again = try_again
-        """A function that logs in by the rule of `base.refusals`, or raises HdfsdError."""
+        """A function that tries the login again as far as `base.refusals` allows, and raises
+        HdfsdError if it fails."""
 
 
 class UsageError(ConfigError):

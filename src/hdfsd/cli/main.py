@@ -132,8 +132,8 @@ GARBAGE_MIN = 100_000
 """The number of new objects after which a short command first collects garbage."""
 FULL = (ENOSPC, EDQUOT)
 READING_SCRIPTS = DAEMONS | {"prepare", "doctor", "ok-to-stop", "journal"}
-"""The commands that take protections from the site's scripts, because they may be daemons or
-connect to ZooKeeper."""
+"""The commands that adopt the security settings in the site's shell scripts, such as hadoop-env.sh,
+because they may be daemons or connect to ZooKeeper."""
 LONG_OUTPUT = frozenset(("cluster", "journal", "oev", "oiv"))
 """The tools that end when their output can't be written. The others continue, as Hadoop's do."""
 LONG_RUNNING = DAEMONS | MOVING_TOOLS | (LONG_OUTPUT - {"cluster"}) | {"backup", "mirror", "mount"}
@@ -193,7 +193,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def _read_scripts(command: str, arguments: Sequence[str]) -> bool:
-    """Adopts the protections of the site's scripts. Returns False after it has printed an error."""
+    """Adopts the security settings in the site's shell scripts. Returns False after it has printed
+    an error."""
     from hdfsd.io.process.background_start import STARTED_DESCRIPTOR
     from hdfsd.io.site import generic_options
     from hdfsd.tools.console.site_scripts import adopt_protections

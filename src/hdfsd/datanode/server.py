@@ -120,7 +120,8 @@ class DataNodeServer:
         self._shared: Shared | None = None
         self._pools: list[BlockPool] = []
         self.served: list[Served] = []
-        """The block pools, in a list that the services and the pages keep."""
+        """The block pools that are served. The services and the pages share this list, so it is
+        changed in place."""
         self.conf = conf
         """The configuration from which the NameNodes were last read."""
         self._failures: asyncio.Queue[VolumeFailure] = asyncio.Queue()

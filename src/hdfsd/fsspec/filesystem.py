@@ -226,8 +226,8 @@ class HdfsdFileSystem(ManyFiles):
         return children if detail else [child["name"] for child in children]
 
     def _type(self, path: StrPath) -> str | None:
-        """Returns "file", "directory" or None. The inherited tests would also take an unreachable
-        cluster for a missing file."""
+        """Returns "file", "directory" or None. fsspec's own `exists`, `isfile` and `isdir` would
+        also take an unreachable cluster for a missing file."""
         try:
             return str(self.info(path)["type"])
         except _MISSING:
@@ -465,7 +465,8 @@ class HdfsdFileSystem(ManyFiles):
         `block_size`. For reading, `block_size` is the size of the buffer."""
         file = super().open(path, mode, *args, **kwargs)
         if isinstance(file, io.TextIOWrapper) and file.writable():
-            # In a cycle of garbage, the file may be closed before its wrapper.
+            # The garbage collector may close the file before its text wrapper, so the wrapper must
+            # not buffer any data.
             file.reconfigure(write_through=True)
         return file
 

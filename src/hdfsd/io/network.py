@@ -134,9 +134,9 @@ class TcpNetwork:
     def __init__(
         self, login: Login | None = None, *, renews_links: bool = False, family: int | None = None
     ) -> None:
-        """Daemons set `renews_links`, because they can safely repeat the calls of a connection
-        that is reset. Their connections also use the last good addresses of a name that is
-        reported as unknown. If a name has addresses of `family`, connections use only those."""
+        """Daemons set `renews_links`, because they can safely repeat the calls of a connection that
+        is reset. If the name service reports a name as unknown, their connections use the addresses
+        that it had before. If a name has addresses of `family`, connections use only those."""
         self.login = login
         self._renews_links = renews_links
         self._family = family
@@ -234,8 +234,9 @@ class TcpNetwork:
 
 
 def _end_if_moved(transport: asyncio.Transport, host: str, old_ips: Sequence[str]) -> None:
-    """Ends a connection to a last good address as soon as the name service withdraws that address.
-    The daemon that has it now could keep the connection open for good."""
+    """Ends a connection that was made to a host's earlier address, as soon as the name service
+    shows that the host no longer has it. Another daemon may have that address now, and could keep
+    the connection open for good."""
     peer = transport.get_extra_info("peername")
     if transport.is_closing() or not peer:
         return

@@ -371,7 +371,8 @@ class NameNodeServer:
         )
 
     async def _load_any_image(self, info: NamespaceInfo) -> NameNodeState:
-        """Loads an own image, or that of another NameNode if all own ones are damaged (R7)."""
+        """Loads an image from the name directories, or from another NameNode if all are damaged
+        (R7)."""
         storage = self._storage
         try:
             return await self._load(info)
@@ -531,7 +532,8 @@ class NameNodeServer:
                 await self._storage.unlock_in_threads()
 
     def awaits_image(self) -> bool:
-        """Returns whether the next start would use the plain rules because of the last crash."""
+        """Returns whether the next start would still avoid its fast paths because of the last
+        crash, as it does until a new image is saved."""
         return self._crash_recovery is not None and self._crash_recovery.awaits_image
 
     @property

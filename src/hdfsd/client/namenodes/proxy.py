@@ -60,7 +60,8 @@ SHORTCUTS_MAX = 2
 """The maximum number of pauses that a call skips because a NameNode reports that it is active. The
 limit keeps a failing NameNode from using up all attempts at once."""
 QUESTION_MS = 5_000
-"""The time for the watch's questions. After it, a dead connection is replaced by a new one."""
+"""The time limit of the background calls that ask the NameNodes which one is active. After it, a
+dead connection is replaced by a new one."""
 PATIENT_MS = 120_000
 """Hadoop's default of ipc.client.rpc-timeout.ms. It limits only the silence of the server, while a
 value that the site has chosen limits the whole attempt."""
@@ -154,7 +155,7 @@ class NameNodeProxy:
                 partial(self._ask, *ACTIVE_PROBE),
             )
         self._findings = 0
-        """How often the watch has found an active NameNode."""
+        """How often the background calls that look for the active NameNode have found one."""
 
     @property
     def address(self) -> Address:
@@ -207,8 +208,9 @@ class NameNodeProxy:
             self._look_up = asyncio.ensure_future(self._add_new_hosts())
 
     async def _add_new_hosts(self) -> None:
-        """Gives each new host the place of one that is neither listed nor connected, or a new
-        place. No place is removed, because running calls refer to them by their indexes."""
+        """Adds a client for each new host behind the shared names. It replaces the client of a host
+        that is neither listed nor connected, if there is one. The list never shrinks, because
+        running calls refer to clients by their indexes."""
         listed = [
             FoundHost(host, name.port, name.host)
             for name in self._names
@@ -310,7 +312,8 @@ class NameNodeProxy:
         """Returns the first reply of `targets`, or raises the most informative error."""
         retry = self._methods[method].retry
         if len(targets) > 1 and self._methods[method].facts.memory is not Memory.NONE:
-            # A NameNode logs the refusal of a retry, so that no other copy can succeed later (P4).
+            # Each copy of the call is marked as a retry. If a NameNode refuses a retry, it records
+            # that in the journal, so that no other copy can succeed later (P4).
             retry_count = max(retry_count, 1)
         calls = {
             index: self._send(index, method, request, call_id, retry_count) for index in targets

@@ -97,9 +97,10 @@ class Facts(NamedTuple):
     coordinated: bool = False
     active_only: bool = False
     keeps_caller_waiting: bool = False
-    """Whether Hadoop makes this long call without retries, so that the server must prevent its
-    time-out (rpc.long_calls.early_frame). The call must address one NameNode, so that waiting
-    delays no failover, and its reply must be small."""
+    """Whether Hadoop's client makes this long call without retries, so that the server must keep it
+    from timing out by sending part of the reply early (protocol.rpc.long_calls.early_frame). Only a
+    call that addresses one particular NameNode may do so, because the wait would delay a failover.
+    Its reply must be small."""
     waits_for_journal: bool = True
     """Whether the reply is held until all earlier edits are durable."""
 
