@@ -1,4 +1,4 @@
-"""Driver. Asks one JournalNode for its list of segments.
+"""Driver. Asks one JournalNode for its list of segments, and builds the URL of a segment.
 
 Hadoop's JournalNode keeps the segment that was open when it stopped. In a list with unfinished
 segments, it takes that one for the newest, finds that it overlaps the later ones, and refuses the
@@ -10,8 +10,10 @@ from __future__ import annotations
 import re
 from collections.abc import Awaitable, Callable
 from copy import copy
+from urllib.parse import quote
 
 from hdfsd.base.errors import RemoteFault
+from hdfsd.base.ids import StorageInfo, TxId
 from hdfsd.protocol.wire.messages import qjournal
 
 Request = qjournal.GetEditLogManifestRequestProto
@@ -42,3 +44,13 @@ async def list_segments(ask: Callable[[Request], Awaitable[Reply]], request: Req
     finalized_txid = rows[-1].endTxId if rows else 0
     rows.extend(row for row in newest.manifest.logs if row.startTxId > finalized_txid)
     return reply
+
+
+def url_of_segment(
+    http_url: str, journal_id: str, first_txid: TxId, storage: StorageInfo, *, in_progress_ok: bool
+) -> str:
+    return (
+        f"{http_url}/getJournal?jid={quote(journal_id, safe='')}"
+        f"&segmentTxId={first_txid}&storageInfo={quote(storage.colon_form(), safe='')}"
+        f"&inProgressOk={str(in_progress_ok).lower()}"
+    )

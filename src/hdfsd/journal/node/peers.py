@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from html import unescape
 from typing import Any
-from urllib.parse import quote, urlsplit
+from urllib.parse import urlsplit
 
 from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.errors import ConnectFailed, HdfsdError, IOFault, JournalNotFormatted, NoSuchMethod
@@ -16,7 +16,7 @@ from hdfsd.base.ports.http import HttpClient
 from hdfsd.base.ports.network import Network
 from hdfsd.base.ports.randomness import Dice
 from hdfsd.base.storage.long_lists import in_steps
-from hdfsd.journal.contact.listing import list_segments
+from hdfsd.journal.contact.listing import list_segments, url_of_segment
 from hdfsd.journal.contact.strangers import StrangerCheck
 from hdfsd.journal.history.eras import era_in
 from hdfsd.journal.history.lineage import UNKNOWN, lineage_in
@@ -204,11 +204,7 @@ class Peer:
         return f"{scheme}://{Address(self.address.host, port)}"
 
     def _get_journal(self, http_url: str, first_txid: TxId, storage: StorageInfo) -> str:
-        return (
-            f"{http_url}/getJournal?jid={quote(self._journal_id, safe='')}"
-            f"&segmentTxId={first_txid}&storageInfo={quote(storage.colon_form(), safe='')}"
-            "&inProgressOk=false"
-        )
+        return url_of_segment(http_url, self._journal_id, first_txid, storage, in_progress_ok=False)
 
 
 def reason_of(error: HdfsdError) -> str:

@@ -20,7 +20,7 @@ from copy import copy
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
-from urllib.parse import quote, urlsplit
+from urllib.parse import urlsplit
 
 from google.protobuf.unknown_fields import UnknownFieldSet
 
@@ -29,7 +29,7 @@ from hdfsd.base.errors import EditsCacheMiss, HdfsdError, IOFault, JournalOutOfS
 from hdfsd.base.ids import INVALID_TXID, Address, Epoch, NodeId, StorageInfo, TxId
 from hdfsd.base.ports.network import Network
 from hdfsd.base.ports.randomness import Dice
-from hdfsd.journal.contact.listing import list_segments
+from hdfsd.journal.contact.listing import list_segments, url_of_segment
 from hdfsd.journal.contact.strangers import StrangerCheck
 from hdfsd.journal.history.lineage import UNKNOWN, Lineage, with_lineage
 from hdfsd.journal.rules.members import (
@@ -258,10 +258,8 @@ class JournalChannel:
     def segment_url(self, first_txid: TxId, storage: StorageInfo, *, in_progress_ok: bool) -> str:
         """Returns the URL of a segment of this journal. `http_url` must be known."""
         assert self.http_url is not None, self.journal
-        return (
-            f"{self.http_url}/getJournal?jid={quote(self.journal_id, safe='')}"
-            f"&segmentTxId={first_txid}&storageInfo={quote(storage.colon_form(), safe='')}"
-            f"&inProgressOk={str(in_progress_ok).lower()}"
+        return url_of_segment(
+            self.http_url, self.journal_id, first_txid, storage, in_progress_ok=in_progress_ok
         )
 
     # The requests of a writer are sent in order.
