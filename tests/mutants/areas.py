@@ -24,7 +24,8 @@ JOURNAL_TESTS = """unit/journal/quorum/test_* unit/journal/node/test_*
 AREAS = {
     "quorum": Area(
         """journal/quorum/* journal/rules/* journal/contact/* journal/history/eras
-        journal/history/restore_point namenode/history/same_history""",
+        journal/quorum/channel_parts/* journal/history/restore_point
+        namenode/history/same_history""",
         JOURNAL_TESTS,
     ),
     "journal": Area("journal/node/*", JOURNAL_TESTS),
