@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 LINE = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d),(\d{3}) [A-Z]+ hdfsd\.([\w.]+): (.*)")
-LOGGERS = ("quorum.writer", "namenode.ha.lifecycle", "namenode.ha.active_log")
+LOGGERS = ("journal.quorum.writer", "namenode.ha.lifecycle", "namenode.ha.active_log")
 EPOCH = re.compile(r"epoch (\d+) established|the journal is recovered: epoch (\d+),")
 """Only writers on JournalNodes log the first line, also when they recover without a transition."""
 ACTIVE = re.compile(r"\w+ → active in ")

@@ -27,7 +27,7 @@ from hdfsd.base.errors import HealthCheckFailed
 from hdfsd.base.ids import Address
 from hdfsd.io.clock import RealClock
 from hdfsd.io.network import TcpNetwork
-from hdfsd.rpc.server import RpcServer
+from hdfsd.protocol.rpc.server import RpcServer
 from hdfsd.protocol.wire.messages import ha_service as ha
 from hdfsd.protocol.wire.services import HA_SERVICE_PROTOCOL
 

@@ -129,7 +129,7 @@ def fence(
     plan = FencingPlan(
         methods=parse_methods([method or f"sshfence({getpass.getuser()}:{sshd.port})"]),
         environments={},
-        graceful_timeout_ms=300,
+        graceful_fence_timeout_ms=300,
         connect_ms=200,
         timeout_ms=timeout_ms,
         ssh_connect_timeout_ms=connect_ms,
