@@ -66,7 +66,7 @@ def _view_of(values: Any, *others: Any, **options: Any) -> Any:
 def guarding(is_wanted: bool) -> Iterator[None]:
     """Gives guarded columns to a namespace that the enclosed code creates."""
     with ExitStack() as stack:
-        for module in ("tree", "file_blocks") if is_wanted else ():
+        for module in ("tree", "tables.file_blocks") if is_wanted else ():
             stack.enter_context(patch(f"hdfsd.namenode.namespace.state.{module}.array", _Column))
         yield
 

@@ -52,8 +52,8 @@ def test_nothing_is_wrong_with_a_healthy_cluster(base: dict[str, str]) -> None:
 
 
 def test_every_rule_has_a_case() -> None:
-    """Each of the other files has a table `CASES`, with one cluster for each rule."""
-    texts = [path.read_text() for path in HERE.glob("test_*_rules.py")]
+    """Each file in `rules` has a table `CASES`, with one cluster for each rule."""
+    texts = [path.read_text() for path in HERE.glob("rules/test_*_rules.py")]
     cases = {name for text in texts for name in re.findall(r'^    "([\w-]+)": \(?', text, re.M)}
     assert RULES.keys() - cases == {"cluster-down"}
     assert RULES.keys() >= PASSING
