@@ -95,6 +95,7 @@ class BlockChecker:
         self._gone: dict[str, None] = {}
         for name, disk in cluster.disks.items():
             disk.on_rename = partial(self._check_rename, name)
+            disk.on_unlink = partial(self._check_unlink, name)
             disk.while_losing_pages = partial(self.while_damaging, name, by_power=True)
 
     # --- the disks ---
@@ -219,16 +220,23 @@ class BlockChecker:
         current, is_finalized, _ = target.partition(f"/{layout.FINALIZED}/")
         if is_finalized and self._cluster.disks[node].find(f"{current}/replicas") is not None:
             self._report("P11", f"Hadoop would believe the outdated {current}/replicas on {node}")
-        if "/tmp/" in target and "/tmp/" not in source:
-            self._check_deletion(node, block_id, target)
-            if self._cluster.racks:
-                self._check_remaining(node, block_id, source)
 
-    def _check_deletion(self, node: str, block_id: BlockId, target: str) -> None:
-        """Checks a deletion, which begins with the move of the block file to `tmp`."""
-        blocks, disk = self._cluster.newest_state().blocks.blocks, self._cluster.disks[node]
+    def _check_unlink(self, node: str, path: str, file: File) -> None:
+        """Checks the deletion of a replica, which begins with that of its block file."""
+        block_id = layout.parse_block_name(posixpath.basename(path))
+        places = (f"/{layout.CURRENT}/{one}/" for one in (layout.FINALIZED, layout.RBW))
+        if block_id is not None and any(place in path for place in places):
+            self._deleted(node, block_id, path, file)
+
+    def _deleted(self, node: str, block_id: BlockId, path: str, file: File) -> None:
+        self._check_deletion(node, block_id, file)
+        if self._cluster.racks:
+            self._check_remaining(node, block_id, path)
+
+    def _check_deletion(self, node: str, block_id: BlockId, file: File) -> None:
+        blocks = self._cluster.newest_state().blocks.blocks
         row = blocks.replica_row(block_id)
-        if row == NO_ROW or not disk.file(target).data or self._good_nodes(blocks, block_id):
+        if row == NO_ROW or not file.data or self._good_nodes(blocks, block_id):
             return
         if row in blocks.open and blocks.open[row].copy_of is not None:
             return  # A repeated truncation replaces its earlier copy.

@@ -25,6 +25,7 @@ from hdfsd.protocol.wire.messages import hdfs
 from simulator.blocks.checks import GONE, BlockChecker, GoodNodes, StoredReplica
 from simulator.blocks.cluster import BlockCluster
 from simulator.blocks.file_model import Damage, FileModel
+from simulator.ports.file_pages import File
 
 
 def encoded_units(layout: Layout, data: bytes) -> list[bytes]:
@@ -121,9 +122,7 @@ class GroupChecker(BlockChecker):
         row = blocks.replica_row(unit_id)
         if row == NO_ROW or not blocks.is_complete(row):
             return
-        if f"/{FINALIZED}/" in source and "/tmp/" in target:
-            self._check_unit_deletion(node, unit_id, source, target, blocks)
-        elif "/tmp/" in source and f"/{FINALIZED}/" in target:
+        if "/tmp/" in source and f"/{FINALIZED}/" in target:
             self._check_arrival(node, unit_id, target, blocks)
 
     def _check_arrival(self, node: str, unit_id: BlockId, path: str, blocks: BlockMap) -> None:
@@ -134,16 +133,16 @@ class GroupChecker(BlockChecker):
             data = bytes(self._cluster.disks[node].file(path).data)
             self._has_right_bytes(node, unit_id, data, blocks)
 
-    def _check_unit_deletion(
-        self, node: str, unit_id: BlockId, source: str, target: str, blocks: BlockMap
-    ) -> None:
-        """Checks a deletion, which begins with the move of the block file to `tmp`."""
+    def _deleted(self, node: str, block_id: BlockId, path: str, file: File) -> None:
+        blocks, unit_id = self._cluster.newest_state().blocks.blocks, block_id
         disk, row = self._cluster.disks[node], blocks.replica_row(unit_id)
-        meta_path = f"{posixpath.dirname(source)}/{meta_name(unit_id, blocks.gen_stamp(row))}"
+        if row == NO_ROW or not blocks.is_complete(row) or f"/{FINALIZED}/" not in path:
+            return
+        meta_path = f"{posixpath.dirname(path)}/{meta_name(unit_id, blocks.gen_stamp(row))}"
         if disk.find(meta_path) is None:
             return  # The copy is outdated.
-        data, meta = disk.file(target), disk.file(meta_path)
-        deleted = StoredReplica(node, unit_id, blocks.gen_stamp(row), source, meta_path, data, meta)
+        meta = disk.file(meta_path)
+        deleted = StoredReplica(node, unit_id, blocks.gen_stamp(row), path, meta_path, file, meta)
         if (
             self._is_good(deleted, blocks)
             and not self._good_nodes(blocks, unit_id)

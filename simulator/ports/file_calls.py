@@ -160,7 +160,10 @@ class FileCalls:
 
     def unlink(self, path: str) -> None:
         self._step(path)
-        self._disk.move(self._entry(path).node, self._disk.place_of(path), None)
+        disk, node = self._disk, self._entry(path).node
+        disk.move(node, disk.place_of(path), None)
+        if disk.on_unlink is not None and isinstance(node, File):
+            disk.on_unlink(path, node)
 
     # -- descriptors
 

@@ -42,6 +42,8 @@ class VolumeDisk(Platter):
         dies there."""
         self.on_rename: Callable[[str, str], None] | None = None
         """The function to call with both paths after each rename."""
+        self.on_unlink: Callable[[str, File], None] | None = None
+        """The function to call with the path and the file after each deletion."""
         self._places: dict[Node, list[Place]] = {}
         """The moves of each file or directory that a power failure may undo: the list begins with
         the place that is durable, and ends with the present one."""

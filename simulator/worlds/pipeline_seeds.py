@@ -106,7 +106,7 @@ class PipelineRun(Nemesis):
         for number, log in enumerate(self._logs):
             log.syncs = some_choices(log.syncs, dice.fork(f"kinds {number}"))
         for disk in self.cluster.disks.values():
-            disk.on_rename = self._renamed
+            disk.on_unlink = self._deleted
 
     async def scenario(self) -> None:
         cluster = self.cluster
@@ -222,8 +222,8 @@ class PipelineRun(Nemesis):
 
     # --- checks ---
 
-    def _renamed(self, source: str, target: str) -> None:
-        if "/tmp/" in target and "/tmp/" not in source:
+    def _deleted(self, path: str, file: object) -> None:
+        if "/blk_" in path and "/tmp/" not in path:
             for log in self._logs:
                 self._check(log)
 

@@ -59,7 +59,7 @@ class FailingRacks:
         self.checker = BlockChecker(self.cluster, replication_min=3)
         if datanodes > CHECKED_DATANODES_MAX:
             for disk in self.cluster.disks.values():
-                disk.on_rename = lambda source, target: None
+                disk.on_rename = disk.on_unlink = None
         self.running = set(self.racks)
         self.blocks, self.spread = blocks, spread
         self.checks_types = True

@@ -467,25 +467,24 @@ class Volume:
             self.directory_of(replica.block_id, replica.state), replica.block_id, within_ms
         )
 
-    def move_to_tmp(self, replica: Replica, unique: int, kept: Sequence[str] = ()) -> list[str]:
-        """Moves the files, except those in `kept`, to tmp, out of the way of a new replica; returns
-        the paths to unlink."""
-        moved = []
-        for path in self.paths_of(replica):
-            if path in kept:
-                continue
-            target = os.path.join(self._pool, layout.TMP, f"{os.path.basename(path)}.{unique}")
+    def delete(self, replica: Replica, kept: Sequence[str] = (), *, trash: bool = False) -> None:
+        """Deletes the files, except those in `kept`. With `trash`, a rolling upgrade may keep them.
+        Raises OSError. The call is not timed, because a large file takes long on any disk."""
+        paths = self.paths_of(replica)
+        if trash and self.trash and self.trash.collects:
+            with self.reporting_errors(replica.block_id):
+                if self.trash.collect(paths):
+                    return
+        for path in paths:
             try:
-                os.rename(path, target)
+                if path not in kept:
+                    os.unlink(path)
             except OSError as error:
+                self.report_error(error, replica.block_id)
                 if is_read_failure(error):
                     log.warning("%s stays on the disk: %s", path, error)
                 elif not isinstance(error, FileNotFoundError):
                     raise
-                self.report_error(error, replica.block_id)
-                continue
-            moved.append(target)
-        return moved
 
     # -- space
 

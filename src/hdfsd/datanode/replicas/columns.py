@@ -59,7 +59,7 @@ class ReplicaColumns:
         return len(self.ids)
 
     def __iter__(self) -> Iterator[Replica]:
-        return map(self._replica, range(len(self)))
+        return map(self.replica, range(len(self)))
 
     def entries(self) -> Iterator[Entry]:
         rows = zip(self.ids, self.lengths, self.stamps, repeat(ReplicaState.FINALIZED))
@@ -67,7 +67,7 @@ class ReplicaColumns:
 
     def get(self, block_id: BlockId) -> Replica | None:
         row = bisect_left(self.ids, block_id)
-        return self._replica(row) if row < len(self.ids) and self.ids[row] == block_id else None
+        return self.replica(row) if row < len(self.ids) and self.ids[row] == block_id else None
 
     def adding(self, replica: Replica) -> ReplicaColumns:
         """Returns a copy with the replica of a further block."""
@@ -86,7 +86,7 @@ class ReplicaColumns:
     def _copy(self) -> ReplicaColumns:
         return ReplicaColumns(self.storage_id, self.ids[:], self.lengths[:], self.stamps[:])
 
-    def _replica(self, row: int) -> Replica:
+    def replica(self, row: int) -> Replica:
         block_id, stamp = BlockId(self.ids[row]), GenStamp(self.stamps[row])
         length = self.lengths[row]
         return Replica(block_id, stamp, ReplicaState.FINALIZED, length, length, self.storage_id)

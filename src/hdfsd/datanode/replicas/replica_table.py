@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import defaultdict
 from weakref import WeakValueDictionary
 
@@ -35,8 +36,9 @@ class ReplicaTable:
         if replica := self._objects.get(block_id) or self._in_use.get(block_id):
             return replica
         for columns in self._columns.get(directory_key(block_id), {}).values():
-            if replica := columns.get(block_id):
-                self._in_use[block_id] = replica
+            row = bisect_left(ids := columns.ids, block_id)
+            if row < len(ids) and ids[row] == block_id:  # A call for each volume would cost more.
+                replica = self._in_use[block_id] = columns.replica(row)
                 return replica
         return None
 

@@ -18,7 +18,7 @@ from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.block_change import BlockChange, BlockStatus
 from hdfsd.datanode.replicas.dataset import ReplicaListener
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas
-from hdfsd.datanode.volumes.replica_map import ReplicaMap, delete_files
+from hdfsd.datanode.volumes.replica_map import ReplicaMap
 
 log = logging.getLogger(__name__)
 
@@ -53,8 +53,8 @@ class Deletions:
 
     def hasten(self, block_id: BlockId) -> None:
         """Deletes a replica in this thread if it is doomed, to make room for a new one (P25)."""
-        if (block := self._replicas.doomed.get(block_id)) is not None:
-            self._run([block])
+        if (replica := self._replicas.doomed.get(block_id)) is not None:
+            self._run([replica.block])
 
     def cancel(self) -> None:
         """Drops all waiting orders. The NameNode repeats them after the next full report."""
@@ -81,12 +81,11 @@ class Deletions:
             current = replicas.get(block.block_id)
             if current is None or not self._is_queued(block):
                 return
-            removed = replicas.remove(current, trash=True)
+            replicas.remove(current, trash=True)
             for copy in replicas.duplicates.get(block.block_id, ()):
                 # A newer copy stays. It becomes the replica, and the NameNode decides about it.
                 if copy.gen_stamp <= block.gen_stamp:
                     replicas.forget_duplicate(copy)
-                    removed += replicas.remove_copy(copy)
+                    replicas.remove_copy(copy)
             self._listener.replica_changed(BlockChange.of(current, BlockStatus.DELETED))
-        delete_files(removed)
         self._open.drop_waiting(block.block_id)

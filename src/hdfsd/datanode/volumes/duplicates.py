@@ -21,7 +21,7 @@ from hdfsd.datanode.replicas.dataset import ReplicaListener
 from hdfsd.datanode.replicas.reconcile import ReconcileAction, judge_duplicate
 from hdfsd.datanode.replicas.replica import Replica
 from hdfsd.datanode.replicas.volume_health import is_read_failure
-from hdfsd.datanode.volumes.replica_map import ReplicaMap, delete_files
+from hdfsd.datanode.volumes.replica_map import ReplicaMap
 from hdfsd.protocol.transfer.threads import start_thread
 from hdfsd.protocol.wire.replica_state import ReplicaState
 
@@ -119,8 +119,7 @@ class DuplicateCleaner:
             if not self._may_change(copy, replica):
                 return
             self._replicas.forget_duplicate(copy)
-            removed = self._replicas.remove_copy(copy)
-        delete_files(removed)
+            self._replicas.remove_copy(copy)
         log.info("deleted the duplicate %s", copy.describe())
 
     def _adopt(self, copy: Replica, replica: Replica | None, found: Replica | None) -> None:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import logging
-import os
 import threading
 from dataclasses import dataclass, replace
 
@@ -135,7 +134,7 @@ class LazyWriter:
         with self._replicas.lock:
             saved.disk.used_bytes -= bytes_of(saved.replica)
         if not saved.disk.failed:
-            delete_files(list(filter(os.path.exists, saved.disk.lazy_paths(saved.replica))))
+            delete_files(saved.disk.lazy_paths(saved.replica))
 
     # -- evicting
 

@@ -8,7 +8,6 @@ Source: Hadoop's FsDatasetImpl (initReplicaRecovery, updateReplicaUnderRecovery)
 
 from __future__ import annotations
 
-import os
 import threading
 from contextlib import closing
 from dataclasses import replace
@@ -179,7 +178,6 @@ class LocalRecovery:
         """Makes the copy for a truncation. A second primary may repeat this after the NameNode has
         counted the copy, so a sound one with this stamp or a newer one is never replaced (P5)."""
         draft = replace(new, state=ReplicaState.TEMPORARY)
-        removed: list[str] = []
         try:
             with (
                 closing(volume.open_files(old)) as source,
@@ -192,7 +190,7 @@ class LocalRecovery:
                 kept = self._replicas.get(new.block_id)
                 if kept is None or kept.corrupt or kept.gen_stamp < new.gen_stamp:
                     if kept is not None:  # An interrupted recovery left this copy.
-                        removed = self._replicas.remove(kept)
+                        self._replicas.remove(kept)
                     with self._replicas.at_disk(new.block_id, volume):
                         volume.move(draft, new)
                     self._replicas.set(kept := new)
@@ -204,4 +202,4 @@ class LocalRecovery:
             if kept != new:
                 raise IOFault(f"{kept.describe()} has changed since this recovery first made it")
         finally:
-            delete_files([*removed, *filter(os.path.exists, volume.paths_of(draft))])
+            delete_files(volume.paths_of(draft))

@@ -41,7 +41,7 @@ from hdfsd.datanode.replicas.replica import (
     refuse_temporary,
 )
 from hdfsd.datanode.replicas.space import RAM_DISK, Reservation
-from hdfsd.datanode.volumes.replica_map import ReplicaMap, delete_files
+from hdfsd.datanode.volumes.replica_map import ReplicaMap
 from hdfsd.datanode.volumes.volume_list import VolumeList
 from hdfsd.protocol.wire.checksum import ChunkChecksum
 from hdfsd.protocol.wire.replica_state import ReplicaState
@@ -302,7 +302,6 @@ class OpenReplicas:
         reservation = self._volumes.reservation(block)
         volume = choose(reservation)
         replica = Replica(block.block_id, block.gen_stamp, state, 0, 0, volume.storage_id)
-        removed: list[str] = []
         with _Opening(volume, reservation) as opening, self._lock:
             existing = self._replicas.get(block.block_id)
             self._check_running()
@@ -313,10 +312,10 @@ class OpenReplicas:
                 if block.block_id in self._open:
                     raise IOFault(f"another writer has opened {existing.describe()}")
                 if not is_left_behind(existing, block):
-                    removed, existing = self._replicas.remove(existing), None
-            removed += self._remove_waiting(block.block_id)
+                    self._replicas.remove(existing)
+                    existing = None
+            self._remove_waiting(block.block_id)
             with self._replicas.at_disk(block.block_id, volume):
-                delete_files(removed)
                 self._use(volume, writer)
                 files = opening.files = volume.create_files(replica, checksum)
             return self._add(replica, files, writer, reservation, existing)
@@ -386,23 +385,20 @@ class OpenReplicas:
             )
             self._move(copy, new, sync=True, data_first=new.on_disk > old.on_disk)
             del self._waiting[block.block_id]
-            removed = self._replicas.remove_copy(old)
-        delete_files(removed)
+            self._replicas.remove_copy(old)
 
     def drop_waiting(self, block_id: BlockId) -> None:
         """Deletes the waiting copy of a block whose replica is recovered or deleted, if any."""
         with self._lock:
             self._replicas.settle(block_id)
             waiting = self._waiting.get(block_id)
-            if waiting is None or self._replicas.volume_of(waiting[0]).calls.hung_s():
-                return
-            removed = self._remove_waiting(block_id)
-        delete_files(removed)
+            if waiting is not None and not self._replicas.volume_of(waiting[0]).calls.hung_s():
+                self._remove_waiting(block_id)
 
-    def _remove_waiting(self, block_id: BlockId) -> list[str]:
-        """Returns the files of a waiting copy for `delete_files`. The caller holds the lock."""
-        waiting = self._waiting.pop(block_id, None)
-        return [] if waiting is None else self._replicas.remove_copy(waiting[0])
+    def _remove_waiting(self, block_id: BlockId) -> None:
+        """Deletes a waiting copy, if there is one. The caller holds the lock."""
+        if (waiting := self._waiting.pop(block_id, None)) is not None:
+            self._replicas.remove_copy(waiting[0])
 
     def _check_running(self) -> None:
         if self._is_restarting:
@@ -588,8 +584,7 @@ class OpenReplicas:
         opened.files.close()
         if beside is not None:  # Its files may go only now that the copy survives a crash.
             with self._lock:
-                removed = self._replicas.remove_copy(beside)
-            delete_files(removed)
+                self._replicas.remove_copy(beside)
         return new
 
     def _move(self, old: Replica, new: Replica, *, sync: bool, data_first: bool = False) -> None:
@@ -623,7 +618,6 @@ class OpenReplicas:
                 opened.writer.ended()
 
     def _close(self, opened: OpenReplica, *, discard: bool) -> None:
-        removed: list[str] = []
         with self._lock:
             if self.get(opened.replica.block_id) is opened:
                 self._release(opened)
@@ -633,11 +627,10 @@ class OpenReplicas:
                     return
                 if useless:
                     remove = self._replicas.remove_copy if opened.beside else self._replicas.remove
-                    removed = remove(replica)
+                    remove(replica)
                 elif volume.has_failed_sync(replica):
                     # The files may have lost unsynced pages, as after a power failure (R6).
                     self._replicas.set(replace(replica, state=ReplicaState.RWR))
-        delete_files(removed)
 
     def _release(self, opened: OpenReplica) -> None:
         del self._open[opened.replica.block_id]

@@ -51,8 +51,9 @@ class ReplicaMap:
         """The unfinished replicas of failed volumes that no recovery has asked for yet."""
         self.duplicates: dict[BlockId, tuple[Replica, ...]] = {}
         """The further copies of blocks, which are neither served nor reported."""
-        self.doomed: dict[BlockId, Block] = {}
-        """The orders to delete replicas that are still in this map."""
+        self.doomed: dict[BlockId, Replica] = {}
+        """The replicas that wait for their deletion, as they were when it was ordered. The table
+        finds them faster while these objects exist."""
         self.in_memory: dict[BlockId, Replica] = {}
         """The good finalized replicas of RAM_DISK volumes, the least recently used first."""
         self.memory_changed = threading.Event()
@@ -70,7 +71,6 @@ class ReplicaMap:
         """The volumes by storage id. Failed volumes stay here, because writers that end later still
         refer to them."""
         self._is_closed = False
-        self._removals = itertools.count()
         self._claims: dict[BlockId, _Claim] = {}
 
     def find(self, block_id: BlockId) -> Replica | None:
@@ -177,7 +177,7 @@ class ReplicaMap:
         replica = self._replicas.get(block.block_id)
         if replica is None or replica.gen_stamp != block.gen_stamp:
             return None
-        self.doomed[block.block_id] = block
+        self.doomed[block.block_id] = replica
         return self.volume_needed_for(block.block_id)
 
     def get(self, block_id: BlockId) -> Replica | None:
@@ -239,7 +239,7 @@ class ReplicaMap:
             else:
                 worse = replica
             if self.volume_of(worse).is_transient:
-                delete_files(self._move_away(worse, self._paths_in_use(worse.block_id)))
+                self._delete_copy(worse, self._paths_in_use(worse.block_id))
             else:
                 self.add_duplicate(worse)
 
@@ -271,7 +271,7 @@ class ReplicaMap:
                 self.on_outdated(replica.block_id)
         self._count(replica, 1)
         self._replicas.put(replica)
-        if (order := self.doomed.get(replica.block_id)) and outlives_order(replica, order):
+        if (order := self.doomed.get(replica.block_id)) and outlives_order(replica, order.block):
             del self.doomed[replica.block_id]
         if replica.corrupt:
             self.rereads.add(replica.block_id, self.now_ms())
@@ -309,39 +309,33 @@ class ReplicaMap:
             self.mark_corrupt(replica, str(error))
             raise
 
-    def remove(self, replica: Replica, *, trash: bool = False) -> list[str]:
-        """Removes a replica and moves its files out of the way. Returns their paths for
-        `delete_files`, which needs no lock. With `trash`, a rolling upgrade may keep the files."""
+    def remove(self, replica: Replica, *, trash: bool = False) -> None:
+        """Removes a replica and deletes its files. With `trash`, a rolling upgrade may keep the
+        files. Raises OSError."""
         volume = self.volume_of(replica)
-        moved: list[str] = []
-        with self.at_disk(replica.block_id, volume), volume.reporting_errors(replica.block_id):
-            if not (trash and volume.trash and volume.trash.collect(volume.paths_of(replica))):
-                moved = volume.move_to_tmp(replica, next(self._removals))
+        with self.at_disk(replica.block_id, volume):
+            volume.delete(replica, trash=trash)
         self._count(replica, -1)
         self._replicas.discard(replica.block_id)
         self._forget(replica.block_id, volume)
-        return moved
 
-    def remove_copy(self, copy: Replica) -> list[str]:
+    def remove_copy(self, copy: Replica) -> None:
         """Works like `remove` for the files of a second copy, which is not in this map. Files that
         belong to the block's replica by now are kept."""
         self.settle(copy.block_id)
         kept = self._paths_in_use(copy.block_id)
         with _Claim(self.lock, self._claims, copy.block_id, self.volume_of(copy), checks=False):
-            return self._move_away(copy, kept)
+            self._delete_copy(copy, kept)
 
     def _paths_in_use(self, block_id: BlockId) -> Sequence[str]:
         current = self._current(block_id)
         return self.volume_of(current).paths_of(current) if current is not None else ()
 
-    def _move_away(self, copy: Replica, kept: Sequence[str]) -> list[str]:
-        volume = self.volume_of(copy)
+    def _delete_copy(self, copy: Replica, kept: Sequence[str]) -> None:
         try:
-            return volume.move_to_tmp(copy, next(self._removals), kept)
+            self.volume_of(copy).delete(copy, kept)
         except OSError as error:
-            volume.report_error(error, copy.block_id)
             log.warning("can't delete the second copy %s: %s", copy.describe(), error)
-            return []
 
     def remove_storage(self, storage_id: str) -> int:
         """Removes the replicas of a failed volume; returns their number."""
@@ -424,8 +418,8 @@ def _without_temporary(listing: ReplicaListing) -> ReplicaListing:
 
 
 def delete_files(paths: Sequence[str]) -> None:
-    """Deletes the files of a replica that was removed."""
-    for path in paths:
+    """Deletes the files of a draft or of a saved copy, as far as they exist."""
+    for path in filter(os.path.exists, paths):
         try:
             os.unlink(path)
         except OSError as error:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import contextlib
 import itertools
-import os
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from dataclasses import replace
@@ -80,7 +79,7 @@ class ReplicaMoves:
             yield target, draft
         finally:
             target.reservations.discard(reservation)
-            delete_files([path for path in draft if os.path.exists(path)])
+            delete_files(draft)
 
     def _copy(self, replica: Replica, target: Volume, draft: tuple[str, str], pace: Pace) -> None:
         with self._replicas.lock, self._replicas.marking_damage(replica):
@@ -129,6 +128,5 @@ class ReplicaMoves:
 
     def _discard(self, copy: Replica) -> None:
         with self._replicas.lock:
-            removed = self._replicas.remove_copy(copy)
+            self._replicas.remove_copy(copy)
             self.switching.discard(copy.block_id)
-        delete_files(removed)

@@ -46,7 +46,7 @@ from hdfsd.datanode.volumes.duplicates import DuplicateCleaner
 from hdfsd.datanode.volumes.lazy_writer import LazyWriter
 from hdfsd.datanode.volumes.local_recovery import LocalRecovery
 from hdfsd.datanode.volumes.open_replicas import OpenReplicas, Writer
-from hdfsd.datanode.volumes.replica_map import ReplicaMap, delete_files
+from hdfsd.datanode.volumes.replica_map import ReplicaMap
 from hdfsd.datanode.volumes.replica_moves import ReplicaMoves
 from hdfsd.datanode.volumes.volume_list import VolumeList
 from hdfsd.protocol.transfer.threads import ThreadPool, start_thread
@@ -396,7 +396,6 @@ class Store:
     def reconcile(self, volume: Volume, block_id: BlockId) -> Reconciliation:
         """Makes the list of replicas agree with the finalized files of a volume, for the directory
         scanner. Raises OSError."""
-        removed: list[str] = []
         with self._replicas.lock:
             if self._is_busy(block_id) or volume.failed:
                 return Reconciliation(ReconcileAction.NOTHING)
@@ -427,13 +426,12 @@ class Store:
             elif finding.action is ReconcileAction.MARK_CORRUPT and known is not None:
                 self._replicas.mark_corrupt(known, finding.reason)
             elif finding.action is ReconcileAction.FORGET and known is not None:
-                removed = self._replicas.remove(known)
+                self._replicas.remove(known)
                 self._notify(known, BlockStatus.DELETED)
             elif finding.action is ReconcileAction.DELETE_META:
                 with self._replicas.at_disk(block_id, volume):
                     for path in volume.finalized_paths(block_id, files):
                         os.unlink(path)
-        delete_files(removed)
         self.duplicates.resolve(block_id)
         self.duplicates.start()
         return finding

@@ -62,7 +62,7 @@ def watching(node: Any, *, checks: bool = True) -> Iterator[None]:
 def hang(node: Any, patch: pytest.MonkeyPatch) -> HeldCalls:
     volume = node.volumes[0]
     patch.setattr(volume, "check", lambda: None)  # A real check may be slow on a busy machine.
-    names = ("check", "create_files", "open_files", "move", "move_to_tmp")
+    names = ("check", "create_files", "open_files", "move", "delete")
     return (
         HeldCalls(patch)
         .hold(volume, *names, "finalized_files", "adopt")

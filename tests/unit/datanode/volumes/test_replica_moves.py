@@ -93,7 +93,7 @@ def test_a_kill_at_any_step_leaves_the_replica(
             patch.setattr(os, name, recording(name, getattr(os, name)))
         move(lab, node)
     order = [name for name, _ in itertools.groupby(steps)]
-    assert order == ["fdatasync", "fsync", "rename", "fsync", "rename", "unlink"]
+    assert order == ["fdatasync", "fsync", "rename", "fsync", "unlink"]
     for number in range(len(steps)):
         node.root = tmp_path / f"step{number}"
         node = lab.restart(node)

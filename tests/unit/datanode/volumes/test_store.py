@@ -24,6 +24,7 @@ from hdfsd.datanode.disk.volume import Volume
 from hdfsd.datanode.replicas.block_change import BlockStatus
 from hdfsd.datanode.replicas.reread_schedule import PAUSE_MS_MIN
 from hdfsd.datanode.replicas.volume_health import VolumeFailure
+from hdfsd.datanode.volumes import replica_map
 from hdfsd.datanode.volumes.open_replicas import Writer
 from hdfsd.datanode.volumes.replica_map import ReplicaMap
 from hdfsd.datanode.volumes.store import Store
@@ -458,18 +459,31 @@ def test_a_deletion_is_reported_before_a_new_replica_of_the_block(
     lab: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Only the last change of a block is sent to a NameNode."""
-    node = lab.start()
+    node, unlink = lab.start(), os.unlink
     lab.write([node], lab.block(), DATA)
+    writer = threading.Thread(target=lab.write, args=([node], lab.block(stamp=1002), DATA))
+    has_to_wait, wait = threading.Event(), replica_map._Claim.wait
 
-    def write_again(paths: list[str]) -> None:
-        lab.write([node], lab.block(stamp=1002), DATA)
+    def note_waiting(claim: Any) -> None:
+        has_to_wait.set()
+        wait(claim)
 
-    monkeypatch.setattr("hdfsd.datanode.volumes.deletions.delete_files", write_again)
+    def unlink_during_a_write(path: str) -> None:
+        if writer.ident is None:
+            writer.start()
+            assert has_to_wait.wait(30)
+        unlink(path)
+
+    monkeypatch.setattr(replica_map._Claim, "wait", note_waiting)
+    monkeypatch.setattr(os, "unlink", unlink_during_a_write)
     asyncio.run(node.store.invalidate([lab.block()]))
+    writer.join()
+    assert (BlockStatus.DELETED, ID) in node.listener.seen()
     assert node.listener.seen()[-1] == (BlockStatus.RECEIVED, ID)
+    assert lab.read(node, lab.block(stamp=1002), 0, 5000).data == DATA
 
 
-def test_a_deletion_is_reported_even_if_the_files_remain(
+def test_a_replica_stays_listed_until_its_files_can_be_deleted(
     lab: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     node = lab.start()
@@ -481,9 +495,11 @@ def test_a_deletion_is_reported_even_if_the_files_remain(
     with monkeypatch.context() as patch:
         patch.setattr(os, "unlink", refuse)
         asyncio.run(node.store.invalidate([lab.block()]))
+    assert node.listener.seen()[-1] == (BlockStatus.RECEIVED, ID)
+    assert lab.read(node, lab.block(), 0, 5000).data == DATA
+    asyncio.run(node.store.invalidate([lab.block()]))
     assert node.listener.seen()[-1] == (BlockStatus.DELETED, ID)
-    assert not node.files("current/**/blk_*")
-    assert not lab.restart(node).files("**/blk_*")
+    assert not node.files("**/blk_*")
 
 
 @pytest.mark.parametrize("stamp", [1000, 1002])
