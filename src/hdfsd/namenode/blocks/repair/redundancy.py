@@ -385,8 +385,9 @@ class Redundancy:
         """Returns whether a node with replicas has moved, or a rack that the policy can use has
         appeared, since the last call."""
         datanodes, index = self._datanodes, self._datanodes.index
-        spreads = self._settings.placement.spreads_racks or bool(self._blocks.layouts)
-        is_useful = index.fewest_racks < 2 or spreads
+        # A group needs at most a rack for each unit, and a block usually two racks.
+        used_max = max([2, *(layout.units for layout in +self._blocks.group_counts)])
+        is_useful = index.fewest_racks < used_max or self._settings.placement.spreads_racks
         has_grown = is_useful and index.rack_count > max(index.fewest_racks, 1)
         changed = has_grown or datanodes.relocated
         datanodes.relocated, index.fewest_racks = False, index.rack_count

@@ -85,6 +85,19 @@ def test_a_new_rack_gets_a_unit():
     assert per_rack(world.census.places()) == [1, 2, 2]
 
 
+@pytest.mark.parametrize(("racks", "is_checked"), [("vwxyyz", True), ("uvwxyz", False)])
+def test_a_new_rack_starts_a_check_only_if_a_group_can_use_it(monkeypatch, racks, is_checked):
+    world = Groups(5, racks=racks)
+    assert world.run() == []
+    judge, judged = world.manager.redundancy.judge, []
+    verdicts = judge.verdicts
+    monkeypatch.setattr(judge, "verdicts", lambda rows: judged.append(rows) or verdicts(rows))
+    world.add_node("f")
+    world.run()
+    assert bool(judged) == is_checked
+    assert per_rack(world.census.places()) == [1] * 5
+
+
 def test_the_configured_policy_decides_how_many_racks_are_enough():
     assert Groups(8, racks="xxxxyxzw", ec_placement=PlacementPolicy()).run() == []
 
