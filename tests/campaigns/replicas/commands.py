@@ -27,9 +27,10 @@ BANDWIDTH = 1 << 20
 
 def obey(cluster: Cluster, link: Link, command: datanode.DatanodeCommandProto) -> None:
     node, order = link.node, command.blkCmd
-    for proto, targets, kinds in zip(order.blocks, order.targets, order.targetStorageTypes):
+    for at, proto in enumerate(order.blocks):
         block = Block(BlockId(int64(proto.blockId)), proto.numBytes, GenStamp(proto.genStamp))
         if order.action == order.TRANSFER:
+            targets, kinds = order.targets[at], order.targetStorageTypes[at]
             steps = copy(
                 cluster, node, block, cluster.nodes_of(targets.datanodes), kinds.storageTypes
             )

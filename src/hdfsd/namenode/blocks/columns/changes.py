@@ -15,17 +15,22 @@ from numpy.typing import NDArray
 from hdfsd.protocol.wire.messages import datanode
 
 
-def change_columns(entry: datanode.StorageReceivedDeletedBlocksProto) -> NDArray[np.uint64]:
+def change_columns(*entries: datanode.StorageReceivedDeletedBlocksProto) -> NDArray[np.uint64]:
     """Returns a matrix whose three lines are the block ids, generation stamps and statuses."""
     try:
-        merged = _merging_type().FromString(entry.SerializeToString()).changes
+        data = b"".join([entry.SerializeToString() for entry in entries])
+        merged, count = (
+            _merging_type().FromString(data).changes,
+            sum(len(e.blocks) for e in entries),
+        )
         lines = merged.block.ids, merged.block.stamps, merged.statuses
-        if all(len(line) == len(entry.blocks) for line in lines):
+        if all(len(line) == count for line in lines):
             return np.array([np.asarray(line, np.uint64) for line in lines])
     except DecodeError:
         pass
     # The merging type has read malformed fields that the real type ignores.
-    values = [(one.block.blockId, one.block.genStamp, one.status) for one in entry.blocks]
+    changes = [change for entry in entries for change in entry.blocks]
+    values = [(one.block.blockId, one.block.genStamp, one.status) for one in changes]
     return np.array(values, np.uint64).reshape(-1, 3).T
 
 

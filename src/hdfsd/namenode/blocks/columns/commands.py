@@ -9,12 +9,9 @@ from hdfsd.protocol.wire.messages import datanode, hdfs
 
 _WIDEST = (1 << 64) - 1
 _ENTRY = datanode.BlockCommandProto(
-    blocks=[hdfs.BlockProto(blockId=_WIDEST, genStamp=_WIDEST, numBytes=_WIDEST)],
-    targets=[hdfs.DatanodeInfosProto()],
-    targetStorageUuids=[hdfs.StorageUuidsProto()],
-    targetStorageTypes=[hdfs.StorageTypesProto()],
+    blocks=[hdfs.BlockProto(blockId=_WIDEST, genStamp=_WIDEST, numBytes=_WIDEST)]
 ).SerializePartialToString()
-"""The encoding of one block without targets. Each number is padded to ten bytes, so that all
+"""The encoding of one block. Each number is padded to ten bytes, so that all
 entries have one size. Protobuf removes the padding when it serializes the command."""
 _STARTS = 3, 14, 25
 """The offsets of the id, the generation stamp and the length in an entry."""

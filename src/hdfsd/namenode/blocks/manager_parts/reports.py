@@ -144,9 +144,10 @@ class ReplicaReports:
     def _process_columns(self, entries: list[_Entry], counts: list[int]) -> Iterator[int]:
         parts, node, sizes = [], entries[0][0].node, self._blocks.sizes
         step, size = sizes.single_changes_step, sizes.reported_deletions
-        for _, entry in entries:
-            parts.append(change_columns(entry))
-            yield step if len(entry.blocks) > size else 0
+        messages = [entry for _, entry in entries]
+        for some in [messages] if sum(counts) <= size else zip(messages):
+            parts.append(change_columns(*some))
+            yield step if parts[-1].shape[1] > size else 0
         columns, numbers = np.hstack(parts), np.arange(len(entries)).repeat(counts)
         firsts = np.cumsum([0, *counts]).tolist()
         for start in range(0, len(numbers), size):

@@ -15,3 +15,4 @@ def test_the_columns_have_the_values_of_the_messages(count, ignored):
         block = {"blockId": block_id, "genStamp": stamp}
         entry.blocks.add(block=block, status=status, deleteHint="a").MergeFromString(ignored)
     assert change_columns(entry).T.tolist() == values
+    assert change_columns(entry, entry).T.tolist() == 2 * values

@@ -11,8 +11,6 @@ def test_numbers_of_all_widths_are_encoded_as_protobuf_does():
     expected = datanode.BlockCommandProto(action="INVALIDATE", blockPoolId="pool")
     for block_id, (length, stamp, _) in deletions:
         expected.blocks.add(blockId=block_id % 2**64, genStamp=stamp, numBytes=length)
-        for field in expected.targets, expected.targetStorageUuids, expected.targetStorageTypes:
-            field.add()
     assert (
         deletion_command(pack(deletions), "pool").blkCmd.SerializeToString()
         == expected.SerializeToString()

@@ -144,13 +144,14 @@ class Groups(World):
         for task in command.blkECReconstructionCmd.blockECReconstructioninfo:
             assert task.targetDnInfos.datanodes[0].id.hostName == name
             self._rebuild(task)
-        for block, targets in zip(command.blkCmd.blocks, command.blkCmd.targets):
+        for at, block in enumerate(command.blkCmd.blocks):
             index = unit_index(int64(block.blockId))
             if command.blkCmd.action == datanode.BlockCommandProto.INVALIDATE:
                 self.disks[name].pop(index, None)
                 self.deleted(name, self.unit(index))
                 self.log.append(("delete", index, name))
-            for target in targets.datanodes:
+                continue
+            for target in command.blkCmd.targets[at].datanodes:
                 if self._can_read(name, index):
                     assert block.numBytes == len(self.disks[name][index])
                     self._write("copy", target, index, self.disks[name][index])
