@@ -76,27 +76,28 @@ class IdIndex:
         number, slot = key >> self._bits, key & self._mask
         page = self.pages.get(number, self._empty_page)
         if page[slot] == self._empty:
-            self.scattered.remove(key)
+            self.scattered.remove_all((key,))
             return
         page[slot] = self._empty
         self._count_deleted(number, 1)
 
     def delete_all(self, keys: Sequence[int]) -> None:
         """Works like `delete` for ascending ids."""
-        start, mask, empty = 0, self._mask, self._empty
+        start, mask, empty, others = 0, self._mask, self._empty, []
         while start < len(keys):
             number, count = keys[start] >> self._bits, 0
             end = bisect_left(keys, number + 1 << self._bits, start)
             page = self.pages.get(number, self._empty_page)
             for key in keys[start:end]:
                 if page[key & mask] == empty:
-                    self.scattered.remove(key)
+                    others.append(key)
                 else:
                     page[key & mask] = empty
                     count += 1
             if count:
                 self._count_deleted(number, count)
             start = end
+        self.scattered.remove_all(others)
 
     def _count_deleted(self, number: int, count: int) -> None:
         used = self._used[number] = self._used[number] - count

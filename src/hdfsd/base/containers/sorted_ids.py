@@ -71,20 +71,26 @@ class SortedIds:
             (ids[at : at + size], values[at : at + size]) for at in range(0, len(ids), size)
         ]
 
-    def remove(self, key: int) -> None:
-        """Removes an id. Raises KeyError if it is not there."""
-        if (number := bisect_right(self.firsts, key) - 1) < 0:
-            raise KeyError(key)
-        ids, values = self.chunks[number]
-        if ids[at := bisect_right(ids, key) - 1] != key:
-            raise KeyError(key)
-        del ids[at], values[at]
-        if not ids:
-            del self.firsts[number], self.chunks[number]
-            return
-        self.firsts[number] = ids[0]
-        if len(ids).bit_count() == 1:  # An array keeps its memory when single items are deleted.
-            self.chunks[number] = ids[:], values[:]
+    def remove_all(self, keys: Sequence[int]) -> None:
+        """Removes ascending ids, and neighbours at once. Raises KeyError if one is not there."""
+        start, count = 0, len(keys)
+        while start < count:
+            if (number := bisect_right(self.firsts, keys[start]) - 1) < 0:
+                raise KeyError(keys[start])
+            ids, values = self.chunks[number]
+            at = end = bisect_left(ids, keys[start])
+            size = len(ids)
+            while start < count and end < size and ids[end] == keys[start]:
+                start, end = start + 1, end + 1
+            if at == end:
+                raise KeyError(keys[start])
+            del ids[at:end], values[at:end]
+            if not ids:
+                del self.firsts[number], self.chunks[number]
+                continue
+            self.firsts[number] = ids[0]
+            if len(ids).bit_length() < size.bit_length():  # An array keeps its memory otherwise.
+                self.chunks[number] = ids[:], values[:]
 
     def between(self, start: int, end: int) -> Iterator[tuple[array[int], array[int]]]:
         """Yields the ids from `start` up to, but without, `end`, with their values, in runs."""

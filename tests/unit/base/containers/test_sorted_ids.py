@@ -20,11 +20,11 @@ def test_random_changes(monkeypatch: pytest.MonkeyPatch, seed: int) -> None:
         assert ids.has_any(sorted(chosen)) == (len(new) < len(chosen))
         ids.add_all(new, [step] * len(new))
         model |= dict.fromkeys(new, step)
-        for key in chosen.difference(new):
-            ids.remove(key)
+        ids.remove_all(old := sorted(chosen.difference(new)))
+        for key in old:
             del model[key]
             with pytest.raises(KeyError):
-                ids.remove(key)
+                ids.remove_all([key])
         assert [ids.get(key, -1) for key in keys] == [model.get(key, -1) for key in keys]
         start, end = sorted(dice.sample(keys, 2))
         found = [pair for run in ids.between(start, end) for pair in zip(*run, strict=True)]

@@ -109,8 +109,7 @@ class Deletion(_Batch):
         single: list[int] = self.rows[~fits].tolist()
         history.record_deletions(ns, single, newest[~fits].tolist())
         rows, newest = self.rows[fits], newest[fits]
-        for inode_id in np.sort(np.asarray(ns.ids)[rows]).tolist():
-            ns.index.delete(inode_id)
+        ns.index.delete_all(np.sort(np.asarray(ns.ids)[rows]).tolist())
         is_gone = _are_unused(is_deleted=True, has_versions=newest != NO_SNAPSHOT)
         if len(gone := rows[is_gone]):
             _refund(ns, gone, gone, freed)
@@ -118,8 +117,9 @@ class Deletion(_Batch):
         if len(kept := rows[~is_gone]):
             _add_last_versions(ns, kept, newest[~is_gone])
             _empty(ns, kept)
-            for row in kept.tolist():
-                ns.snapshots.deleted_inodes[ns.ids[row]] = row
+            ns.snapshots.deleted_inodes.update(
+                zip(np.asarray(ns.ids)[kept].tolist(), kept.tolist())
+            )
             add_to_sets(ns.snapshots.deleted_children, _parents(ns, kept), kept)
             _place(ns, kept)
         return single
