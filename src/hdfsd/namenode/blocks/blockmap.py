@@ -519,6 +519,10 @@ class BlockMap:
     def is_unit(self, row: int) -> bool:
         return self._states[row] & UNIT != 0
 
+    def is_stored(self, row: int) -> bool:
+        """Returns whether the row is a unit that is not empty."""
+        return self._states[row] & STORED != 0
+
     def owner(self, row: int) -> int:
         """Returns the row of the group if `row` is a unit, and otherwise `row` itself."""
         return row - self._positions[row]
@@ -635,11 +639,14 @@ class BlockMap:
 
     def holders(self, row: int) -> list[Storage]:
         """Returns the storages with a finalized replica, corrupt ones included."""
-        at = row * WIDTH
-        storages = self.storages
-        found = [storages[slot - 1] for slot in self._slots[at : at + WIDTH] if slot]
+        at, slots, storages = row * WIDTH, self._slots, self.storages
+        if not slots[at + 1]:  # A loop over the slots takes twice as long.
+            return [storages[slots[at] - 1]] if slots[at] else []
+        found = [storages[slots[at] - 1], storages[slots[at + 1] - 1]]
+        if slots[at + 2]:
+            found.append(storages[slots[at + 2] - 1])
         if row in self._extra:
-            found.extend(storages[index] for index in self._extra[row])
+            found += map(storages.__getitem__, self._extra[row])
         return found
 
     def live_count(self, row: int) -> int:

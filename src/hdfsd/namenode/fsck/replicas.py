@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from hdfsd.namenode.blocks.datanodes import DataNode, Storage
 from hdfsd.namenode.blocks.manager import BlockManager
-from hdfsd.namenode.blocks.placement.verdict import violation
+from hdfsd.namenode.blocks.placement.verdict import shortfall, violation
 from hdfsd.namenode.fsck.options import FsckOptions
 from hdfsd.protocol.wire.messages import hdfs
 
@@ -94,7 +94,6 @@ class Replicas:
         self._policy = manager.settings.placement
         self._ec_policy = manager.settings.ec_placement
         self._rack_count = manager.datanodes.index.rack_count
-        self._has_rules = self._rack_count > 1 or self._policy.upgrade_domains > 0
 
     # ---- numbers
 
@@ -103,7 +102,7 @@ class Replicas:
         states = ReplicaStates()
         if (layout := self._blocks.layout(row)) is not None:
             states.needed, states.units = layout.used_data_units(self._blocks.length(row)), 0
-            for unit in filter(self._blocks.length, self._blocks.unit_rows(row)):
+            for unit in filter(self._blocks.is_stored, self._blocks.unit_rows(row)):
                 states.add_unit(self.states(unit))
             return states
         excess = self._redundancy.excess_storages(self._blocks.block_id(row))
@@ -129,20 +128,19 @@ class Replicas:
         if row < 0 or not blocks.is_complete(row):
             return False
         is_group, excess = blocks.layouts.numbers[row] != 0, self._redundancy.excess
-        holders: list[Storage] = []
+        nodes = []
         for part in blocks.unit_rows(row) if is_group else (row,):
             found = blocks.holders(part)
-            if len(found) != (min(1, blocks.length(part)) if is_group else replication):
+            if len(found) != (blocks.is_stored(part) if is_group else replication):
                 return False
             if part in blocks.corrupt or (excess.count and excess.storages(blocks.block_id(part))):
                 return False
-            holders += found
-        for storage in holders:
-            if not storage.node.in_service or storage.failed or storage.read_only:
-                return False
-        if not is_group and not self._has_rules:
-            return True
-        return self.rack_error(holders, replication, striped=is_group) is None
+            for storage in found:
+                if not storage.node.in_service or storage.failed or storage.read_only:
+                    return False
+                nodes.append(storage.node)
+        policy = self._ec_policy if is_group else self._policy
+        return not any(shortfall(policy, nodes, replication, self._rack_count))
 
     # ---- places
 

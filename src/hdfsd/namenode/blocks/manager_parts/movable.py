@@ -7,21 +7,25 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterator, Sequence
 from itertools import chain, islice, zip_longest
+from operator import attrgetter
+from typing import Any
 
 import numpy as np
 
 from hdfsd.base.errors import HadoopIllegalArgument, IllegalArgument
-from hdfsd.base.ids import Block, InodeId
+from hdfsd.base.ids import InodeId
 from hdfsd.base.ports.randomness import Dice
 from hdfsd.namenode.blocks.blockmap import NO_ROW, BlockMap
 from hdfsd.namenode.blocks.datanodes import DataNodeRegistry, Storage
-from hdfsd.namenode.blocks.located import block_proto
 from hdfsd.namenode.blocks.repair.redundancy import Redundancy
-from hdfsd.protocol.wire.integers import int64
-from hdfsd.protocol.wire.messages import hdfs_server, namenode
+from hdfsd.protocol.wire.integers import int64, uint64
+from hdfsd.protocol.wire.messages import namenode
 
 LISTED_MAX = 5_000
 EXAMINED_MAX = 500_000
+_LOCATION = attrgetter("node.uuid", "storage_id", "storage_type")
+_Entry = dict[str, Any]
+"""The fields of a BlockWithLocationsProto. A message of its own would have to be copied."""
 
 
 class MovableBlocks:
@@ -46,7 +50,7 @@ class MovableBlocks:
         answer = namenode.GetBlocksResponseProto()
         answer.blocks.SetInParent()
         listed, blocks = answer.blocks.blocks, self._blocks
-        hot: list[tuple[hdfs_server.BlockWithLocationsProto, int]] = []
+        hot: list[tuple[_Entry, int]] = []
         for number, found in enumerate(self._rows(self._storages(request), least_bytes), 1):
             if wanted_bytes <= 0 or len(listed) >= LISTED_MAX:
                 break
@@ -64,12 +68,12 @@ class MovableBlocks:
             if is_late:
                 hot.append((entry, blocks.length(row)))
             else:
-                listed.append(entry)
+                listed.add(**entry)
                 wanted_bytes -= blocks.length(row)
         for number, (entry, length) in enumerate(hot[: LISTED_MAX - len(listed)], 1):
             if wanted_bytes <= 0:
                 break
-            listed.append(entry)
+            listed.add(**entry)
             wanted_bytes -= length
             if number % self._blocks.sizes.movable_blocks_step == 0:
                 yield
@@ -110,7 +114,7 @@ class MovableBlocks:
                 yield None
             size = min(4 * size, self._blocks.sizes.movable_batch)
 
-    def _entry(self, row: int, storage: Storage) -> hdfs_server.BlockWithLocationsProto | None:
+    def _entry(self, row: int, storage: Storage) -> _Entry | None:
         """Describes a block with the replicas that stay, if that of the storage is among them."""
         blocks = self._blocks
         if not blocks.is_complete(row):
@@ -118,7 +122,7 @@ class MovableBlocks:
         if blocks.is_unit(row):
             return self._group_entry(row, storage)
         holders = self._holders(row)
-        return _described(blocks.block(row), holders) if storage in holders else None
+        return self._described(row, holders) if storage in holders else None
 
     def _holders(self, row: int) -> list[Storage]:
         """Returns the storages whose replicas are neither corrupt nor surplus."""
@@ -129,38 +133,41 @@ class MovableBlocks:
         excess = self._redundancy.excess_storages(blocks.block_id(row))
         return [holder for holder in holders if holder.index not in excess]
 
-    def _group_entry(
-        self, row: int, storage: Storage
-    ) -> hdfs_server.BlockWithLocationsProto | None:
+    def _group_entry(self, row: int, storage: Storage) -> _Entry | None:
         """Describes a group with its live units. Hadoop's balancer drops leaving and repeated
         DataNodes from the list, and then takes the wrong indices, so there are none."""
         blocks, group = self._blocks, self._blocks.owner(row)
-        if not (blocks.length(row) and storage.node.in_service and storage in self._holders(row)):
+        if not (
+            blocks.is_stored(row) and storage.node.in_service and storage in self._holders(row)
+        ):
             return None
         by_node = {
             holder.node: (index, holder)
             for index, unit in enumerate(blocks.unit_rows(group))
-            if blocks.length(unit)
+            if blocks.is_stored(unit)
             for holder in self._holders(unit)
             if holder.node.in_service
         }
         by_node[storage.node] = row - group - 1, storage
-        units = by_node.values()
-        entry = _described(self._blocks.block(group), [holder for _, holder in units])
-        layout = self._blocks.layouts[group]
-        entry.indices = bytes(index for index, _ in units)
-        entry.dataBlockNum, entry.cellSize = layout.data_units, layout.cell_bytes
+        indices, holders = zip(*by_node.values())
+        entry, layout = self._described(group, holders), blocks.layouts[group]
+        entry.update(
+            indices=bytes(indices), dataBlockNum=layout.data_units, cellSize=layout.cell_bytes
+        )
         return entry
+
+    def _described(self, row: int, holders: Sequence[Storage]) -> _Entry:
+        blocks = self._blocks
+        block_id, stamp = uint64(blocks.block_id(row)), blocks.gen_stamp(row)
+        nodes, storages, types = zip(*map(_LOCATION, holders))
+        block = {"blockId": block_id, "genStamp": stamp, "numBytes": blocks.length(row)}
+        return {
+            "block": block,
+            "datanodeUuids": nodes,
+            "storageUuids": storages,
+            "storageTypes": types,
+        }
 
 
 def _is_current(storage: Storage) -> bool:
     return not (storage.contents_stale or storage.failed)
-
-
-def _described(block: Block, holders: Sequence[Storage]) -> hdfs_server.BlockWithLocationsProto:
-    return hdfs_server.BlockWithLocationsProto(
-        block=block_proto(block),
-        datanodeUuids=[holder.node.uuid for holder in holders],
-        storageUuids=[holder.storage_id for holder in holders],
-        storageTypes=[holder.storage_type for holder in holders],
-    )
