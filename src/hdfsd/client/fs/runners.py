@@ -7,7 +7,9 @@ import concurrent.futures
 import selectors
 import socket
 import threading
+from collections import deque
 from collections.abc import Callable, Coroutine
+from contextlib import suppress
 from functools import partial
 from typing import Any, Protocol, TypeVar
 
@@ -19,6 +21,8 @@ T = TypeVar("T")
 CleanUp = Callable[[], Coroutine[Any, Any, None]]
 Batch = list["_Call"]
 HOLD_S = 0.005
+CALLBACKS_MAX = 64
+"""The number of callbacks that an event loop runs ahead of its next poll."""
 
 
 class Runner(Protocol):
@@ -55,14 +59,18 @@ class _Call:
         self.coroutine = coroutine
         self.ended = new_latch()
         self._task: asyncio.Task[Any] | None = None
+        self._outcome: tuple[BaseException | None, Any] | None = None
 
     def start(self) -> None:
         self._task = asyncio.create_task(self.coroutine)
         self._task.add_done_callback(self._report_end)
 
     def _report_end(self, task: asyncio.Task[Any]) -> None:
+        # Freeing a task runs a callback, which in the caller's thread could swallow a Ctrl-C.
+        self._task = None
         if not task.cancelled():
-            task.exception()  # asyncio would log an error that an interrupted caller never fetches.
+            error = task.exception()
+            self._outcome = error, task.result() if error is None else None
         self.ended.set()
 
     def cancel(self) -> None:
@@ -70,13 +78,13 @@ class _Call:
             self._task.cancel()
 
     def result(self) -> Any:
-        if self._task is None or self._task.cancelled():
-            raise LinkError("Filesystem closed")
+        error, value = self._outcome or (LinkError("Filesystem closed"), None)
+        if error is None:
+            return value
         try:
-            return self._task.result()
+            raise error
         finally:
-            # The task and the traceback of its error would otherwise form a reference cycle.
-            self._task = None
+            error = self._outcome = None  # They would form a reference cycle with the traceback.
 
 
 class ThreadRunner:
@@ -252,7 +260,27 @@ async def _wind_up(clean_up: CleanUp | None) -> None:
 
 
 class _Loop(asyncio.SelectorEventLoop):
+    """An event loop with few system calls, each of which passes the GIL to another thread. A call
+    takes two polls: one for its start, and one for its reply."""
+
     _csock: socket.socket | None
+    _ssock: socket.socket
+    _ready: deque[asyncio.Handle]
+
+    def _run_once(self) -> None:
+        """Also runs the callbacks that this iteration schedules, for each of which asyncio would
+        poll again. Timers still fire only after a poll, so a reply comes before its deadline."""
+        super()._run_once()  # type: ignore[misc]
+        for _ in range(CALLBACKS_MAX):
+            if not self._ready:
+                break
+            if not (handle := self._ready.popleft()).cancelled():
+                handle._run()
+
+    def _read_from_self(self) -> None:
+        """Receives the wake-ups once. asyncio's method would go on until it fails."""
+        with suppress(BlockingIOError):
+            self._ssock.recv(4096)
 
     def _write_to_self(self) -> None:
         """Wakes the loop. asyncio's method would also swallow the TimeoutError of a signal handler,

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+import selectors
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from unittest.mock import patch
 
 import pytest
 
@@ -57,6 +60,59 @@ def test_a_call_may_interrupt_another_at_each_line() -> None:
             sys.settrace(former)
     runner.close(None)
     assert (outer, results) == ("outer", list(range(max(20, next(numbers)))))
+
+
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+def test_an_interrupt_at_any_line_leaves_no_call_behind() -> None:
+    def interrupt(*_: object) -> object:
+        if next(lines) == last_line:
+            raise KeyboardInterrupt
+        return interrupt
+
+    async def call() -> str:
+        return await asyncio.sleep(0, "answer")
+
+    runner, former = ThreadRunner(60), sys.gettrace()
+    runner.run(call())
+    for last_line in itertools.count():  # noqa: B007 - the trace function reads it
+        lines = itertools.count()
+        try:
+            sys.settrace(interrupt)
+            answer = runner.run(call())
+        except KeyboardInterrupt:
+            wait_for("the end of the call", lambda: runner.run(count_tasks()) == 1)
+        else:
+            break
+        finally:
+            sys.settrace(former)
+    runner.close(None)
+    assert (answer, last_line > 20) == ("answer", True)
+
+
+def test_the_steps_of_a_call_share_one_poll() -> None:
+    async def steps() -> None:
+        for _ in range(9):
+            await asyncio.sleep(0)
+
+    with (
+        closing(runners._Loop(selector := selectors.PollSelector())) as loop,
+        patch.object(selector, "select", wraps=selector.select) as polls,
+    ):
+        loop.run_until_complete(steps())
+    assert polls.call_count == 1
+
+
+def test_a_busy_call_does_not_keep_timers_waiting() -> None:
+    async def spin() -> int:
+        timer, steps = asyncio.ensure_future(asyncio.sleep(1e-9)), 0
+        while not timer.done():
+            steps += 1
+            await asyncio.sleep(0)
+        return steps
+
+    runner = ThreadRunner(60)
+    assert runner.run(spin()) <= 2 * runners.CALLBACKS_MAX
+    runner.close(None)
 
 
 async def count_tasks() -> int:
