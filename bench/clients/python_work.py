@@ -1,6 +1,6 @@
 """Adapter. One HDFS client for Python in a process of its own, which repeats work on request.
 
-    python -m bench.clients.python_work CLIENT PORT
+    python -m bench.clients.python_work CLIENT PORT DELAY_MS
 
 Each line of the input has a host, a method of `Work` and a time in seconds. The reply is a line
 with RATE and the repetitions per second.
@@ -8,17 +8,20 @@ with RATE and the repetitions per second.
 
 from __future__ import annotations
 
+import io
 import os
 import sys
 import uuid
-from functools import cache
-from time import perf_counter
+from collections.abc import Callable
+from functools import cache, cached_property
+from time import perf_counter, sleep
 from typing import Any
 
 import pyarrow
 import pyarrow.dataset
 import pyarrow.fs
 import pyarrow.parquet
+from fsspec import AbstractFileSystem
 from fsspec.parquet import open_parquet_file
 
 MIB = 1 << 20
@@ -88,8 +91,58 @@ class Work:
         assert len(self.fs.ls("/set", detail=True)) == FILES
 
 
+class MemoryFiles(AbstractFileSystem):  # type: ignore[misc]
+    """A file system that costs nothing but the round trips that any remote one needs: one for a
+    status, one to open a file, and one for each read of a large file."""
+
+    cachable = False
+
+    def __init__(self, source: Any, delay_s: float) -> None:
+        super().__init__()
+        self._wait = (lambda: sleep(delay_s)) if delay_s else bool
+        self._data = source.cat(["/wide.parquet", *PARTS])
+        self._infos = {path: source.info(path) for path in ("/set", *self._data)}
+
+    def info(self, path: str, **_: object) -> Any:
+        self._wait()
+        return self._infos[path]
+
+    def find(self, *_: object, **options: object) -> Any:
+        self._wait()
+        return {path: self._infos[path] for path in PARTS}
+
+    def open(self, path: str, **_: object) -> io.BytesIO:
+        self._wait()
+        data = self._data[path]
+        return _RemoteFile(data, self._wait) if len(data) > MIB else io.BytesIO(data)
+
+
+class _RemoteFile(io.BytesIO):
+    def __init__(self, data: bytes, wait: Callable[[], object]) -> None:
+        super().__init__(data)
+        self._wait = wait
+
+    def read(self, size: int | None = -1) -> bytes:
+        self._wait()
+        return super().read(size)
+
+
 class HdfsdWork(Work):
     """The work of hdfsd's client, with the other ways that docs/users/fsspec.md offers."""
+
+    def __init__(self, fs: Any, delay_s: float) -> None:
+        super().__init__(fs)
+        self._delay_s = delay_s
+
+    @cached_property
+    def _memory(self) -> Work:
+        return Work(MemoryFiles(self.fs, self._delay_s))
+
+    def columns_from_memory(self) -> None:
+        self._memory.columns()
+
+    def data_set_from_memory(self) -> None:
+        self._memory.data_set()
 
     def columns_at_once(self) -> None:
         with open_parquet_file(
@@ -131,9 +184,10 @@ class ArrowWork(Work):
 
 
 @cache
-def connected(client: str, host: str, port: int) -> Work:
+def connected(client: str, host: str, port: int, delay_ms: int = 0) -> Work:
     # The DataNodes' host name leads through the slow links, and their IP address does not.
-    settings = {"dfs.client.use.datanode.hostname": str(host != "127.0.0.1").lower()}
+    is_far = host != "127.0.0.1"
+    settings = {"dfs.client.use.datanode.hostname": str(is_far).lower()}
     if client == "libhdfs":
         return ArrowWork(pyarrow.fs.HadoopFileSystem(host, port, extra_conf=settings))
     if client == "hdfs-native":
@@ -142,12 +196,12 @@ def connected(client: str, host: str, port: int) -> Work:
         return Work(HdfsFileSystem(host, port, **settings))
     from hdfsd.fsspec import HdfsdFileSystem
 
-    return HdfsdWork(HdfsdFileSystem(host, port, settings=settings))
+    return HdfsdWork(HdfsdFileSystem(host, port, settings=settings), is_far * delay_ms / 1000)
 
 
 def main() -> None:
     for host, name, seconds in map(str.split, sys.stdin):
-        work = getattr(connected(sys.argv[1], host, int(sys.argv[2])), name)
+        work = getattr(connected(sys.argv[1], host, *map(int, sys.argv[2:])), name)
         count, began_s = 0, perf_counter()
         while not count or perf_counter() < began_s + float(seconds):
             work()

@@ -39,14 +39,16 @@ ROWS = {
     "ls": ("`ls` of 200 files, calls/s", 1),
 }
 """The title for each method of bench.clients.python_work, and its units in one repetition."""
+FROM_MEMORY = "the same with files in memory, the limit of pyarrow's bridge"
 OTHER_WAYS = {
-    "columns": ("the same with `fsspec.parquet`", "columns_at_once"),
-    "data_set": ("the same with `arrow_filesystem`", "data_set_with_handler"),
-    "pipe": ("the same with `batch_size=8`", "pipe_overlapped"),
+    "columns_at_once": ("columns", "the same with `fsspec.parquet`"),
+    "columns_from_memory": ("columns", FROM_MEMORY),
+    "data_set_with_handler": ("data_set", "the same with `arrow_filesystem`"),
+    "data_set_from_memory": ("data_set", FROM_MEMORY),
+    "pipe_overlapped": ("pipe", "the same with `batch_size=8`"),
 }
-"""The title and the method of hdfsd's other way to do a row's work. That way takes turns like a
-further client. The mean and the targets leave it out, because programs must choose it."""
-OTHER_WAY = "hdfsd's other way"
+"""The row and the title for each other method that does a row's work. Such a way takes turns like a
+further client. The mean and the targets leave it out, because it is not the plain way."""
 MEAN_MIN, ROW_MIN = 1.2, 0.8
 JVM_WARMUP_TURNS = 16
 Rates = Mapping[str, Sequence[float]]
@@ -83,7 +85,7 @@ def start_clients(stack: ExitStack) -> dict[str, subprocess.Popen[str]]:
     }
     options = {"env": environment, "stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
     return {
-        name: started(stack, "bench.clients.python_work", name, namenode.port, **options)
+        name: started(stack, "bench.clients.python_work", name, namenode.port, DELAY_MS, **options)
         for name in (OURS, *PEERS)
     }
 
@@ -104,8 +106,9 @@ def measure(
     turn_s: float,
 ) -> Rates:
     sides = {name: partial(turn, client, delay_ms, work) for name, client in clients.items()}
-    if work in OTHER_WAYS:
-        sides[OTHER_WAY] = partial(turn, clients[OURS], delay_ms, OTHER_WAYS[work][1])
+    for way, (row, _) in OTHER_WAYS.items():
+        if row == work:
+            sides[way] = partial(turn, clients[OURS], delay_ms, way)
     names, ours = list(sides), sides.keys() - PEERS
     for name in names:
         turns = JVM_WARMUP_TURNS if name == "libhdfs" and not delay_ms else 0
@@ -127,7 +130,7 @@ def ratio(rates: Rates, way: str = OURS) -> Ratio:
 
 
 def cells(delay_ms: int, work: str, rates: Rates, way: str = OURS) -> list[str]:
-    title = ROWS[work][0] if way == OURS else OTHER_WAYS[work][0]
+    title = ROWS[work][0] if way == OURS else OTHER_WAYS[way][1]
     medians = [number(median(rates[name])) for name in (*PEERS, way)]
     return [title, f"{delay_ms} ms", *medians, str(ratio(rates, way))]
 

@@ -79,7 +79,7 @@ def test_another_way_of_hdfsd_is_compared_with_the_plain_way_of_the_peers() -> N
     with patch.object(python_clients, "turn", lambda name, _, work, __: speeds[f"{name} {work}"]):
         rates = python_clients.measure(clients, 2, "pipe", 1, 0)
     assert python_clients.cells(2, "pipe", rates)[2:] == ["16.0", "32.0", "16.0", "0.50×"]
-    other = python_clients.cells(2, "pipe", rates, python_clients.OTHER_WAY)
+    other = python_clients.cells(2, "pipe", rates, "pipe_overlapped")
     assert other == ["the same with `batch_size=8`", "2 ms", "16.0", "32.0", "96.0", "3.00×"]
 
 
