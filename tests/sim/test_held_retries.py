@@ -165,7 +165,7 @@ def test_the_held_copy_of_a_hedged_call_takes_no_second_effect(delayed: str) -> 
         assert source is not None
         assert target is not None
         fabric.cut(source, target)
-        await pair.proxy._attempt((0, 1), "mkdirs", MKDIRS, pair.proxy.take_call_id(), 1)
+        await pair.proxy._attempt((0, 1), pair.proxy._new_call("mkdirs", MKDIRS), 1)
         pair.proxy._route.prefer(pair.cluster.layout.namenodes.index(pair.active))
         await pair.proxy.call(
             "delete", client_namenode.DeleteRequestProto(src="/d", recursive=True)
@@ -184,7 +184,7 @@ def test_the_held_copy_of_a_refused_call_is_refused_too() -> None:
         await pair.link.connect(deadline_ms=60_000)
         fabric.cut(fabric.resolve("client"), fabric.resolve(pair.standby))
         with pytest.raises(FileNotFound):
-            await pair.proxy._attempt((0, 1), "mkdirs", below, pair.proxy.take_call_id(), 0)
+            await pair.proxy._attempt((0, 1), pair.proxy._new_call("mkdirs", below), 0)
         pair.proxy._route.prefer(pair.cluster.layout.namenodes.index(pair.active))
         await pair.proxy.call("mkdirs", MKDIRS)
         pair.kill_active()

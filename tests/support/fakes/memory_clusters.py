@@ -175,7 +175,7 @@ def memory_clusters(keys: dict[str, str] | None = None) -> Iterator[MemoryCluste
             yield data
 
     methods: dict[str, Callable[..., object]] = {
-        "_call": lambda client, method, request: world.serve(client._authority, method, request),
+        "_send": lambda client, name, request, **_: world.serve(client._authority, name, request),
         "_writer": writer,
         "reopen": reopen,
         "recover_lease": recover_lease,

@@ -87,9 +87,9 @@ def wide(fs: HdfsdFileSystem) -> bytes:
 
 def requests_of(work: Callable[[], object]) -> Counter[str]:
     """Counts the calls to the NameNode by their method, and the requests for blocks as "read"."""
-    send = HdfsFileSystem._call
+    send = HdfsFileSystem._send
     with (
-        patch.object(HdfsFileSystem, "_call", autospec=True, side_effect=send) as calls,
+        patch.object(HdfsFileSystem, "_send", autospec=True, side_effect=send) as calls,
         patch.object(BlockReader, "read", autospec=True, side_effect=BlockReader.read) as reads,
     ):
         work()

@@ -77,8 +77,8 @@ def calls(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     answered: list[str] = []
     call = HdfsFileSystem._call_proxy
 
-    async def noted(self: HdfsFileSystem, method: str, request: Any) -> Any:
-        answer = await call(self, method, request)
+    async def noted(self: HdfsFileSystem, method: str, *rest: Any) -> Any:
+        answer = await call(self, method, *rest)
         answered.append(method)
         return answer
 

@@ -69,10 +69,12 @@ from hdfsd.io.network import TcpNetwork
 from hdfsd.io.security.login import client_login, login_of
 from hdfsd.io.shared_names import addresses_behind
 from hdfsd.protocol.erasure.layout import layout_of
+from hdfsd.protocol.rpc.calling.client import Parse
+from hdfsd.protocol.rpc.calling.client_connection import parse_reply
 from hdfsd.protocol.wire.hadoop_versions import too_old
 from hdfsd.protocol.wire.integers import int64, uint64
 from hdfsd.protocol.wire.messages import Message, acl, client_namenode, erasure_coding, hdfs
-from hdfsd.protocol.wire.services import CLIENT_DATANODE_PROTOCOL, CLIENT_PROTOCOL
+from hdfsd.protocol.wire.services import CLIENT_DATANODE_PROTOCOL, CLIENT_PROTOCOL, Method
 
 __all__ = [
     "QUOTA_TYPES",
@@ -192,10 +194,10 @@ class HdfsFileSystem:
     def _call(self, method: str, request: Message) -> Any:
         return self._older_calls.call(self._send, method, request)
 
-    def _send(self, method: str, request: Message) -> Any:
-        return self._runner.run(self._call_proxy(method, request))
+    def _send(self, method: str, request: Message, parse: Parse = parse_reply) -> Any:
+        return self._runner.run(self._call_proxy(method, request, parse))
 
-    async def _call_proxy(self, method: str, request: Message) -> Any:
+    async def _call_proxy(self, method: str, request: Message, parse: Parse = parse_reply) -> Any:
         if self._proxy is None:
             addresses, provider = namenodes_behind(self._authority, self._conf, self._settings)
             self._proxy = namenode_proxy(
@@ -205,7 +207,7 @@ class HdfsFileSystem:
                 user=self.user,
                 real_user=self._real_user,
             )
-        return await self._proxy.call(method, request)
+        return await self._proxy.call(method, request, parse)
 
     def close(self) -> None:
         """Closes the connections."""
@@ -254,16 +256,21 @@ class HdfsFileSystem:
         `decode(prefix, reply)` may do the same for a whole page. It returns the entries, the last
         name and the number of remaining children, or None to decline."""
         start_after, prefix = b"", f"{path.rstrip('/')}/"
+
+        def parse(method: Method, payload: bytes) -> Any:
+            return (decode and decode(prefix, payload)) or parse_reply(method, payload)
+
+        call = self._call if decode is None else partial(self._send, parse=parse)
         for _ in range(LISTING_PAGES_MAX):
             request = client_namenode.GetListingRequestProto(
                 src=path, startAfter=start_after, needLocation=located
             )
-            response = self._call("getListing", request)
-            if not response.HasField("dirList"):
-                raise FileNotFound(f"File {path} does not exist.")
-            if decode is not None and (decoded := decode(prefix, response.SerializeToString())):
-                page, start_after, remaining = decoded
+            response = call("getListing", request)
+            if isinstance(response, tuple):
+                page, start_after, remaining = response
                 yield from page
+            elif not response.HasField("dirList"):
+                raise FileNotFound(f"File {path} does not exist.")
             else:
                 remaining = response.dirList.remainingEntries
                 for row in response.dirList.partialListing:
@@ -398,7 +405,7 @@ class HdfsFileSystem:
         self, path: str, new: NewFile, created: client_namenode.CreateResponseProto
     ) -> FileWriter:
         file = replace(
-            _writable(path, created.fs),
+            WritableFile.of(path, created.fs),
             favored_nodes=new.favored_nodes,
             syncs_blocks=bool(new.flags & FLAGS["SYNC_BLOCK"]),
         )
@@ -435,7 +442,7 @@ class HdfsFileSystem:
             flag=APPEND | NEW_BLOCK if new_block else APPEND,
         )
         answer = self._call("append", request)
-        file = replace(_writable(path, answer.stat), syncs_blocks=syncs_blocks)
+        file = replace(WritableFile.of(path, answer.stat), syncs_blocks=syncs_blocks)
         writer = writer_of(self._call, self._datanodes, file, answer, self._cipher_of)
         if answer.HasField("block"):
             try:
@@ -715,7 +722,3 @@ def _status_of(row: Any, path: str) -> FileStatus:
         storage_policy=row.storagePolicy,
         symlink=row.symlink,
     )
-
-
-def _writable(path: str, status: hdfs.HdfsFileStatusProto) -> WritableFile:
-    return WritableFile.of(path, status)

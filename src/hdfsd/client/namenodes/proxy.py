@@ -13,7 +13,7 @@ import itertools
 import logging
 from collections.abc import Mapping, Sequence
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.config.nameservices import NAMENODE_RPC_PORT, logical_authority
@@ -37,7 +37,8 @@ from hdfsd.client.namenodes.observer_reads import ObserverRead, Observers, ReadA
 from hdfsd.client.namenodes.older_calls import ACTIVE_PROBE
 from hdfsd.client.namenodes.route import FailoverRoute, HedgedRoute, NameNodeRoute
 from hdfsd.client.silence.namenode_watch import NameNodeWatch
-from hdfsd.protocol.rpc.calling.client import ClientLimits, RpcClient
+from hdfsd.protocol.rpc.calling.client import ClientLimits, Parse, RpcClient
+from hdfsd.protocol.rpc.calling.client_connection import parse_reply
 from hdfsd.protocol.rpc.calling.retry import (
     Action,
     Backoff,
@@ -46,14 +47,13 @@ from hdfsd.protocol.rpc.calling.retry import (
     delay_ms,
     is_answer,
 )
-from hdfsd.protocol.rpc.frames import OLD_CONNECTION
+from hdfsd.protocol.rpc.frames import CALL_ID_MAX, OLD_CONNECTION
 from hdfsd.protocol.wire.messages import Message, client_namenode, ha_service
 from hdfsd.protocol.wire.methods import Memory
-from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS
+from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS, Method
 
 log = logging.getLogger(__name__)
 
-CALL_ID_MAX = 0x7FFFFFFF
 SILENT_ATTEMPTS = 3
 """The number of attempts after which a warning tells users why they are waiting."""
 SHORTCUTS_MAX = 2
@@ -91,6 +91,15 @@ def namenodes_behind(
         return [Address.parse(authority, NAMENODE_RPC_PORT)], provider
     except ValueError as error:
         raise ConfigError(f"fs.defaultFS=hdfs://{authority}: {error}") from error
+
+
+class _Call(NamedTuple):
+    """What all attempts of a call share."""
+
+    method: Method
+    request: Message
+    call_id: int
+    parse: Parse
 
 
 class NameNodeProxy:
@@ -174,7 +183,7 @@ class NameNodeProxy:
         """Returns whether a client with Kerberos has found a NameNode without security."""
         return any(client.has_fallen_back for client in self._clients)
 
-    async def call(self, method: str, request: Message) -> Any:
+    async def call(self, method: str, request: Message, parse: Parse = parse_reply) -> Any:
         """Returns the response of the active NameNode, or of an observer if the call is a read that
         it may answer.
 
@@ -186,18 +195,17 @@ class NameNodeProxy:
             self._follow_names()
         if self._look_up is not None and isinstance(self._clients[0].address, SharedName):
             await asyncio.wait([self._look_up])
-        called = self._methods[method]
-        call_id = self.take_call_id()
+        call = self._new_call(method, request, parse)
         if self._observers is None:
-            return await self._call_active(method, request, call_id)
-        if called.read_only and not called.active_only:
-            return await self._read(self._observers, method, request, call_id)
-        return await self._call_and_note_active(self._observers, method, request, call_id)
+            return await self._call_active(call)
+        if call.method.read_only and not call.method.active_only:
+            return await self._read(self._observers, call)
+        return await self._call_and_note_active(self._observers, call)
 
-    def take_call_id(self) -> int:
-        """Returns the next call id. All connections share one counter, because they
+    def _new_call(self, method: str, request: Message, parse: Parse = parse_reply) -> _Call:
+        """Takes the next call id. All connections share one counter, because they
         share the client id, and the two ids together identify a call."""
-        return next(self._call_ids) & CALL_ID_MAX
+        return _Call(self._methods[method], request, next(self._call_ids) & CALL_ID_MAX, parse)
 
     # --- shared names ---
 
@@ -243,13 +251,12 @@ class NameNodeProxy:
 
     # --- the active NameNode ---
 
-    async def _call_active(self, method: str, request: Message, call_id: int) -> Any:
-        retry = self._methods[method].retry
+    async def _call_active(self, call: _Call) -> Any:
         failovers = retries = shortcuts = 0
         while True:
             targets, findings = self._route.targets(), self._findings
             try:
-                return await self._attempt(targets, method, request, call_id, failovers + retries)
+                return await self._attempt(targets, call, failovers + retries)
             except HdfsdError as error:
                 is_old = isinstance(error, RemoteFault) and error.message == OLD_CONNECTION
                 if is_old and failovers + retries < self._backoff.attempts_max:
@@ -257,7 +264,7 @@ class NameNodeProxy:
                         await self._clients[targets[0]].disconnect("the connection is too old")
                     retries += 1
                     continue  # A new connection needs no pause.
-                decision = decide(error, retry)
+                decision = decide(error, call.method.retry)
                 if decision.action is Action.FAIL or self._has_no_other(error):
                     raise
                 if failovers + retries >= self._backoff.attempts_max:
@@ -267,7 +274,7 @@ class NameNodeProxy:
                     log.warning("%s; trying again, at most %d times", error, attempts_max)
                 log.info(
                     "%s of %s: %s: %s, because %s",
-                    method,
+                    call.method.name,
                     ", ".join(str(self._clients[index].address) for index in targets),
                     error,
                     decision.action.value,
@@ -296,9 +303,8 @@ class NameNodeProxy:
         return self._ask("getHAServiceState", client_namenode.HAServiceStateRequestProto(), index)
 
     def _ask(self, method: str, request: Message, index: int) -> asyncio.Future[Any]:
-        return self._clients[index].send(
-            method, request, deadline_ms=QUESTION_MS, call_id=self.take_call_id()
-        )
+        call_id = self._new_call(method, request).call_id
+        return self._clients[index].send(method, request, deadline_ms=QUESTION_MS, call_id=call_id)
 
     def _has_no_other(self, error: HdfsdError) -> bool:
         """Returns whether there is only one NameNode, and its address is wrong or it does not serve
@@ -306,64 +312,54 @@ class NameNodeProxy:
         is_alone = len(self._clients) == 1 and not self._names
         return is_alone and isinstance(error, StandbyError | HostUnknown | WrongPort)
 
-    async def _attempt(
-        self, targets: Sequence[int], method: str, request: Message, call_id: int, retry_count: int
-    ) -> Any:
+    async def _attempt(self, targets: Sequence[int], call: _Call, retry_count: int) -> Any:
         """Returns the first reply of `targets`, or raises the most informative error."""
-        retry = self._methods[method].retry
-        if len(targets) > 1 and self._methods[method].facts.memory is not Memory.NONE:
+        if len(targets) > 1 and call.method.facts.memory is not Memory.NONE:
             # Each copy of the call is marked as a retry. If a NameNode refuses a retry, it records
             # that in the journal, so that no other copy can succeed later (P4).
             retry_count = max(retry_count, 1)
-        calls = {
-            index: self._send(index, method, request, call_id, retry_count) for index in targets
-        }
+        replies = {index: self._send(index, call, retry_count) for index in targets}
         errors: list[HdfsdError] = []
         try:
-            while calls:
-                for index in await _next_done(calls):
-                    try:
-                        answer = await calls.pop(index)
-                    except HdfsdError as error:
-                        if is_answer(error, retry):
-                            self._route.answered(index)
-                            raise
-                        errors.append(error)
-                    else:
+            while replies:
+                index = await _first_done(replies) if len(replies) > 1 else next(iter(replies))
+                try:
+                    answer = await replies.pop(index)
+                except HdfsdError as error:
+                    if is_answer(error, call.method.retry):
                         self._route.answered(index)
-                        return answer
+                        raise
+                    errors.append(error)
+                else:
+                    self._route.answered(index)
+                    return answer
         finally:
-            for call in calls.values():
-                call.cancel()
-        raise decisive_error(errors, retry)
+            for reply in replies.values():
+                reply.cancel()
+        raise decisive_error(errors, call.method.retry)
 
     def _send(
-        self,
-        index: int,
-        method: str,
-        request: Message,
-        call_id: int,
-        retry_count: int = 0,
-        timeout_ms: int = 0,
+        self, index: int, call: _Call, retry_count: int = 0, timeout_ms: int = 0
     ) -> asyncio.Future[Any]:
         client = self._clients[index]
-        # A NameNode must not answer before it has applied every transaction that
-        # another one has reported.
-        client.state_id = self.state_id
-        call = client.send(
-            method,
-            request,
+        if client.aligned:
+            # A NameNode must first apply every transaction that another one has reported.
+            client.state_id = self.state_id
+        reply = client.send(
+            call.method.name,
+            call.request,
             deadline_ms=timeout_ms or self._timeout_ms,
-            call_id=call_id,
+            call_id=call.call_id,
             retry_count=retry_count,
+            parse=call.parse,
         )
         if self._watch is not None:
-            self._watch.add(index, call)
-        return call
+            self._watch.add(index, reply)
+        return reply
 
     # --- observers ---
 
-    async def _read(self, observers: Observers, method: str, request: Message, call_id: int) -> Any:
+    async def _read(self, observers: Observers, call: _Call) -> Any:
         reading = ObserverRead(observers, _now_ms())
         while True:
             step = reading.next(_now_ms())
@@ -372,50 +368,39 @@ class NameNodeProxy:
             elif step.action is ReadAction.PROBE:
                 observers.probed(step.index, is_observer=await self._is_observer(step.index))
             elif step.action is ReadAction.READ_ACTIVE:
-                log.debug("calling %s on the active NameNode: %s", method, step.reason)
-                return await self._call_and_note_active(observers, method, request, call_id)
+                log.debug("calling %s on the active NameNode: %s", call.method.name, step.reason)
+                return await self._call_and_note_active(observers, call)
             else:
                 try:
-                    return await self._send(step.index, method, request, call_id)
+                    return await self._send(step.index, call)
                 except HdfsdError as error:
-                    if is_answer(error, self._methods[method].retry):
+                    if is_answer(error, call.method.retry):
                         raise
-                    log.info(
-                        "%s failed on observer %s: %s",
-                        method,
-                        self._clients[step.index].address,
-                        error,
-                    )
+                    address = self._clients[step.index].address
+                    log.info("%s failed on observer %s: %s", call.method.name, address, error)
                     reading.failed(step.index, on_active=isinstance(error, ObserverRetryOnActive))
 
-    async def _call_and_note_active(
-        self, observers: Observers, method: str, request: Message, call_id: int
-    ) -> Any:
-        answer = await self._call_active(method, request, call_id)
+    async def _call_and_note_active(self, observers: Observers, call: _Call) -> Any:
+        answer = await self._call_active(call)
         observers.active_replied(_now_ms())
         return answer
 
     async def _sync(self, observers: Observers) -> None:
         request = client_namenode.MsyncRequestProto()
         if self._provider.auto_msync_ms == 0:
-            await self._call_and_note_active(observers, "msync", request, self.take_call_id())
+            await self._call_and_note_active(observers, self._new_call("msync", request))
             return
         # All reads that are waiting share one msync.
         async with self._msync:
             if observers.must_msync(_now_ms()):
-                await self._call_and_note_active(observers, "msync", request, self.take_call_id())
+                await self._call_and_note_active(observers, self._new_call("msync", request))
 
     async def _is_observer(self, index: int) -> bool:
         """Returns whether a NameNode is an observer. The result is False if it does not answer in
         time."""
+        call = self._new_call("getHAServiceState", client_namenode.HAServiceStateRequestProto())
         try:
-            answer = await self._send(
-                index,
-                "getHAServiceState",
-                client_namenode.HAServiceStateRequestProto(),
-                self.take_call_id(),
-                timeout_ms=self._provider.state_probe_timeout_ms,
-            )
+            answer = await self._send(index, call, timeout_ms=self._provider.state_probe_timeout_ms)
         except HdfsdError as error:
             log.info("can't get the HA state of %s: %s", self._clients[index].address, error)
             return False
@@ -432,12 +417,9 @@ class NameNodeProxy:
             await client.close()
 
 
-async def _next_done(calls: Mapping[int, asyncio.Future[Any]]) -> list[int]:
-    """Waits until calls have finished and returns their indexes. A single call is returned at once,
-    for the caller to await."""
-    if len(calls) > 1:
-        await asyncio.wait(calls.values(), return_when=asyncio.FIRST_COMPLETED)
-    return [index for index, call in calls.items() if call.done() or len(calls) == 1]
+async def _first_done(replies: Mapping[int, asyncio.Future[Any]]) -> int:
+    await asyncio.wait(replies.values(), return_when=asyncio.FIRST_COMPLETED)
+    return next(index for index, reply in replies.items() if reply.done())
 
 
 def _route(count: int, provider: ProxyProvider) -> NameNodeRoute:

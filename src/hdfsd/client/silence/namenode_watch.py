@@ -9,6 +9,7 @@ then repeated like any whose connection broke, so a wrong judgement costs only t
 from __future__ import annotations
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
@@ -43,35 +44,42 @@ class NameNodeWatch:
         self._ask_state = ask_state
         self._probe = probe or ask_state
         self._on_active = on_active
-        self._late: dict[int, list[asyncio.Future[Any]]] = {}
+        self._calls: dict[int, dict[asyncio.Future[Any], float]] = defaultdict(dict)
+        """The unanswered calls of each NameNode, oldest first, and when each one is late."""
         self._tasks: dict[int, asyncio.Task[None]] = {}
         self._questions: dict[int, asyncio.Future[Any]] = {}
 
     def add(self, index: int, call: asyncio.Future[Any]) -> None:
-        """Watches a call that was just sent to a NameNode."""
-        timer = call.get_loop().call_later(LATE_ROUNDS * self._round_s, self._on_late, index, call)
-        call.add_done_callback(lambda _: timer.cancel())
-
-    def _on_late(self, index: int, call: asyncio.Future[Any]) -> None:
-        self._late.setdefault(index, []).append(call)
+        """Watches a call that was just sent to a NameNode. One task serves all of its calls,
+        because a timer for each would cost as much as sending it."""
+        loop, calls = call.get_loop(), self._calls[index]
+        calls[call] = loop.time() + LATE_ROUNDS * self._round_s
+        call.add_done_callback(calls.pop)
         if index not in self._tasks or self._tasks[index].done():
-            self._tasks[index] = call.get_loop().create_task(self._watch(index))  # `close` ends it.
-
-    def _has_late_calls(self, index: int) -> bool:
-        self._late[index] = [call for call in self._late[index] if not call.done()]
-        return bool(self._late[index])
+            self._tasks[index] = loop.create_task(self._watch(index))  # `close` ends it.
 
     async def _watch(self, index: int) -> None:
+        calls, loop = self._calls[index], asyncio.get_running_loop()
+        while calls:
+            late_s = next(iter(calls.values()))
+            await asyncio.sleep(late_s - loop.time())
+            await self._question(index, late_s)
+
+    def _has_late_calls(self, index: int, reached_s: float) -> bool:
+        now_s = max(asyncio.get_running_loop().time(), reached_s)  # A timer may fire early.
+        return any(at_s <= now_s and not call.done() for call, at_s in self._calls[index].items())
+
+    async def _question(self, index: int, reached_s: float) -> None:
         client, silent_rounds = self._clients[index], 0
         others = [other for other in range(len(self._clients)) if other != index]
-        while self._has_late_calls(index):
+        while self._has_late_calls(index, reached_s):
             reads = client.reads
             self._ask(index)
             active = await self._round(others if silent_rounds >= LATE_ROUNDS - 1 else ())
             if client.reads != reads:
                 silent_rounds = 0
                 await asyncio.sleep(RESTING_ROUNDS * self._round_s)
-            elif active is not None and self._has_late_calls(index):
+            elif active is not None and self._has_late_calls(index, reached_s):
                 silent_rounds = 0
                 self._on_active(active)
                 await client.disconnect(f"no answer, and {self._clients[active].address} is active")

@@ -81,6 +81,31 @@ def test_a_call_follows_the_takeover_of_an_old_namenode(monkeypatch: pytest.Monk
     watched((ACTIVE, STANDBY, STANDBY), scenario)
 
 
+@pytest.mark.parametrize("pause_s", [0, 0.2, 0.299, 5])
+def test_a_call_is_late_by_its_own_age(pause_s: float) -> None:
+    async def scenario(stage: Stage) -> None:
+        await stage.proxy.call("getFileInfo", LOOK)
+        await asyncio.sleep(pause_s)
+        stage.nodes[0].loses_answers = True
+        call = later(stage.proxy.call("delete", DELETE))
+        await asyncio.sleep(0.29)
+        assert stage.asked()[0] == ["getFileInfo", "delete"]
+        await asyncio.sleep(0.1)
+        assert stage.asked()[0][-1] == "getHAServiceState"
+        call.cancel()
+
+    watched((ACTIVE, STANDBY), scenario)
+
+
+def test_the_parser_of_a_call_gets_the_reply_after_a_failover() -> None:
+    async def scenario(stage: Stage) -> None:
+        name, payload = await stage.proxy.call("getFileInfo", LOOK, lambda m, data: (m.name, data))
+        reply = await stage.proxy.call("getFileInfo", LOOK)
+        assert (name, payload) == ("getFileInfo", reply.SerializeToString())
+
+    watched((STANDBY, ACTIVE), scenario)
+
+
 async def make_a_long_call(stage: Stage) -> None:
     stage.nodes[0].loses_answers = True
     call = later(stage.proxy.call("delete", DELETE))

@@ -37,16 +37,15 @@ from hdfsd.protocol.rpc.calling.client_connection import (
     Refused,
     ReplacedAttempt,
     Response,
+    parse_reply,
 )
 from hdfsd.protocol.rpc.calling.client_handshake import Claim, ClientHandshake
-from hdfsd.protocol.rpc.connection import missing_fields
-from hdfsd.protocol.rpc.frames import CALL_ID_MAX, Disconnect
+from hdfsd.protocol.rpc.frames import CALL_ID_MAX
 from hdfsd.protocol.rpc.sasl_frames import SaslFrames
 from hdfsd.protocol.wire.framing import FRAME_BYTES_MAX
 from hdfsd.protocol.wire.hadoop_versions import explained
-from hdfsd.protocol.wire.messages import DecodeError, Message
+from hdfsd.protocol.wire.messages import Message
 from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, PROTOCOLS, Method
-from hdfsd.protocol.wire.strings import bad_string
 
 CLIENT_ID_BYTES = 16
 SUSPENDED_S = 1.5
@@ -72,6 +71,8 @@ class ClientLimits:
 
 Ask = Callable[[str, Message], Awaitable[Any]]
 """A function that calls a method with a request, and returns the response."""
+Parse = Callable[[Method, bytes], Any]
+"""A function that makes a call's result of its reply, or raises PeerError."""
 
 
 class Waiter(Protocol):
@@ -92,6 +93,7 @@ class _Pending:
 
     method: Method
     waiter: Waiter
+    parse: Parse
     reads: int
     """The value of the client's `reads` when the call was sent."""
     deadline_ms: int
@@ -175,8 +177,6 @@ class RpcClient:
 
     async def connect(self, *, deadline_ms: int) -> None:
         """Connects unless connected. Raises ConnectFailed."""
-        if self._closed:
-            raise ConnectFailed(f"{self.address}: the client is closed")
         link = self._current_link(deadline_ms)
         try:
             async with asyncio.timeout(deadline_ms / 1000):
@@ -184,23 +184,13 @@ class RpcClient:
         except TimeoutError:
             raise ConnectFailed(f"{self.address}: no connection in {deadline_ms} ms") from None
 
-    async def call(
-        self,
-        method: str,
-        request: Message,
-        *,
-        deadline_ms: int,
-        call_id: int | None = None,
-        retry_count: int = 0,
-    ) -> Any:
+    async def call(self, method: str, request: Message, *, deadline_ms: int) -> Any:
         """Calls a method and returns its response. `deadline_ms` counts from now.
 
         Raises RemoteFault (the server answered with an error), ConnectFailed (nothing was sent),
         OutcomeUnknown (sent, the link was lost), DeadlineExceeded (sent, no answer in time).
         """
-        return await self.send(
-            method, request, deadline_ms=deadline_ms, call_id=call_id, retry_count=retry_count
-        )
+        return await self.send(method, request, deadline_ms=deadline_ms)
 
     def send(
         self,
@@ -210,25 +200,22 @@ class RpcClient:
         deadline_ms: int,
         call_id: int | None = None,
         retry_count: int = 0,
+        parse: Parse = parse_reply,
     ) -> asyncio.Future[Any]:
         """Works like `call`, but does not wait; the request takes its place in the send order
-        now."""
-        if self._closed:
-            raise ConnectFailed(f"{self.address}: the client is closed")
+        now. A repeated call passes the `call_id` of its first attempt."""
+        link = self._current_link(min(self.limits.connect_ms, deadline_ms))
         if call_id is None:
             call_id = self.next_call_id()
         future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
-        link = self._current_link(min(self.limits.connect_ms, deadline_ms))
         payload = request.SerializeToString()
-        link.send(self._methods[method], payload, deadline_ms, call_id, retry_count, future)
+        link.send(self._methods[method], payload, deadline_ms, call_id, retry_count, future, parse)
         return future
 
     def send_now(self, method: str, request: bytes, *, deadline_ms: int, waiter: Waiter) -> None:
         """Works like `send`, for a serialised request that no other request follows soon. The frame
         is written at once instead of being batched, and `waiter` gets the outcome without another
         iteration of the event loop. Raises ConnectFailed."""
-        if self._closed:
-            raise ConnectFailed(f"{self.address}: the client is closed")
         link = self._current_link(min(self.limits.connect_ms, deadline_ms))
         link.send(
             self._methods[method], request, deadline_ms, self.next_call_id(), 0, waiter, now=True
@@ -265,6 +252,8 @@ class RpcClient:
         await self.disconnect("the client was closed")
 
     def _current_link(self, connect_ms: int) -> _Link:
+        if self._closed:
+            raise ConnectFailed(f"{self.address}: the client is closed")
         if self._link is None or self._link.ended.done():
             self._link = _Link(self)
             self._link.open(self._network, connect_ms)
@@ -425,6 +414,7 @@ class _Link(asyncio.Protocol):
         call_id: int,
         retry_count: int,
         waiter: Waiter,
+        parse: Parse = parse_reply,
         *,
         now: bool = False,
     ) -> None:
@@ -432,7 +422,7 @@ class _Link(asyncio.Protocol):
             raise ValueError(f"call id {call_id} is in use on this connection")
         due_s = self._loop.time() + deadline_ms / 1000
         self._pending[call_id] = _Pending(
-            method, waiter, self._client.reads, deadline_ms, due_s, retry_count
+            method, waiter, parse, self._client.reads, deadline_ms, due_s, retry_count
         )
         if due_s < self._deadline_s:
             self._set_timer(due_s)
@@ -514,12 +504,7 @@ class _Link(asyncio.Protocol):
             # Nothing was received since the call was sent: the connection may be dead (the peer
             # lost power, a firewall dropped its state), and TCP takes minutes to notice. Ending it
             # makes the next call open a new one.
-            self._end(
-                _lost(
-                    self._client.address,
-                    Disconnect("no data received since the last call"),
-                )
-            )
+            self._end(_lost(self._client.address, "no data received since the last call"))
 
     # -- answers
 
@@ -538,7 +523,7 @@ class _Link(asyncio.Protocol):
             try:
                 data = self._wrapped.unwrap()
             except SaslFailed as fault:
-                self._end(_lost(self._client.address, Disconnect(fault.message)))
+                self._end(_lost(self._client.address, fault.message))
                 return
         for event in self._core.receive(data):
             if isinstance(event, Response):
@@ -546,7 +531,7 @@ class _Link(asyncio.Protocol):
             elif isinstance(event, Refused):
                 self._end(event.fault)
             else:
-                self._end(_lost(self._client.address, event))
+                self._end(_lost(self._client.address, event.reason))
 
     def _settle(self, response: Response) -> None:
         client = self._client
@@ -564,7 +549,7 @@ class _Link(asyncio.Protocol):
             pending.waiter.set_exception(explained(pending.method, response.fault))
             return
         try:
-            message = parse_reply(pending.method, response.payload)
+            message = pending.parse(pending.method, response.payload)
         except PeerError as error:
             pending.waiter.set_exception(error)
         else:
@@ -590,7 +575,7 @@ class _Link(asyncio.Protocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         cause = str(exc) if exc is not None else "the server closed the connection"
-        error = _lost(self._client.address, Disconnect(cause))
+        error = _lost(self._client.address, cause)
         if self._handshake is None:
             self._end(error)
         else:
@@ -602,7 +587,7 @@ class _Link(asyncio.Protocol):
             self._end(error)
 
     async def abandon(self, reason: str) -> None:
-        self._end(_lost(self._client.address, Disconnect(reason)))
+        self._end(_lost(self._client.address, reason))
         if self._opening is not None:
             self._opening.cancel()
             await asyncio.wait((self._opening,))
@@ -641,18 +626,6 @@ class _Link(asyncio.Protocol):
         self._out_ids.clear()
 
 
-def parse_reply(method: Method, payload: bytes) -> Message:
-    try:
-        message = method.response.FromString(payload)
-    except DecodeError as error:
-        raise PeerError(f"the answer to {method.name} can't be read: {error}") from error
-    if not message.IsInitialized():
-        raise PeerError(f"the answer to {method.name}: {missing_fields(message)}")
-    if field := bad_string(message, payload):
-        raise PeerError(f"the answer to {method.name}: {field} is not UTF-8")
-    return message
-
-
 def _wrong_port(client: RpcClient, scheme: str) -> WrongPort:
     cure = "the daemon's RPC port"
     if client.protocol == CLIENT_PROTOCOL:
@@ -660,8 +633,8 @@ def _wrong_port(client: RpcClient, scheme: str) -> WrongPort:
     return WrongPort(f"{client.address} is a web port: use {cure}")
 
 
-def _lost(address: Address, event: Disconnect) -> OutcomeUnknown:
-    return OutcomeUnknown(f"{address}: {event.reason}")
+def _lost(address: Address, reason: str) -> OutcomeUnknown:
+    return OutcomeUnknown(f"{address}: {reason}")
 
 
 def _copy_of(error: LinkError | RemoteFault | ConfigError) -> Exception:

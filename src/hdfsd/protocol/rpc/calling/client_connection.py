@@ -5,11 +5,9 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from hdfsd.base import native
-from hdfsd.base.errors import (
-    PeerError,
-    RemoteFault,
-)
+from hdfsd.base.errors import PeerError, RemoteFault
 from hdfsd.base.twins import restated_in
+from hdfsd.protocol.rpc.connection import missing_fields
 from hdfsd.protocol.rpc.frames import (
     CALL_ID_PING,
     RETRY_COUNT_NONE,
@@ -29,11 +27,9 @@ from hdfsd.protocol.wire.framing import (
     varint,
     zigzag,
 )
-from hdfsd.protocol.wire.messages import (
-    DecodeError,
-    ipc_connection_context,
-)
+from hdfsd.protocol.wire.messages import DecodeError, EncodeError, Message, ipc_connection_context
 from hdfsd.protocol.wire.services import Method
+from hdfsd.protocol.wire.strings import bad_string
 
 
 class Response(NamedTuple):
@@ -163,6 +159,19 @@ def parse_response(body: bytes) -> ClientEvent:
         replaced.retry_count = header.retryCount
         return replaced
     return Response(header.callId, fault, b"", state_id)
+
+
+def parse_reply(method: Method, payload: bytes) -> Message:
+    try:
+        message = method.response.FromString(payload)
+        message.SerializeToString()  # This finds missing fields faster than IsInitialized does.
+    except DecodeError as error:
+        raise PeerError(f"the answer to {method.name} can't be read: {error}") from error
+    except EncodeError:
+        raise PeerError(f"the answer to {method.name}: {missing_fields(message)}") from None
+    if field := bad_string(message, payload):
+        raise PeerError(f"the answer to {method.name}: {field} is not UTF-8")
+    return message
 
 
 def message_of(error_text: str) -> str:
