@@ -18,6 +18,7 @@ from bench.servers.cpu_time import compiler_times, cpu_times, spent_s
 from bench.servers.single_namenode import java
 from tests.interop import hadoop
 
+SOURCES = ("ClientLoad.java", "Jobs.java", "Sweep.java")
 THREADS = 16
 LARGE_CASES = ("java_write", "java_read", "local_read", "striped_write", "striped_read")
 """The cases in which few threads move large files. Their rates and CPU times count MB."""
@@ -69,7 +70,7 @@ class JavaClient:
         options = (*options, "-Xmx1g", f"-Dlog4j.configuration=file:{logging}")
         lib = hadoop.jars()
         assert lib is not None
-        classes = hadoop.compiled_programs(lib, (JAVA / "ClientLoad.java", JAVA / "Sweep.java"))
+        classes = hadoop.compiled_programs(lib, tuple(JAVA / name for name in SOURCES))
         command = java(f"{conf}:{classes}", *options, "ClientLoad")
         self._program = Program(command, directory / "java-client.log")
         self.pid = self._program.pid

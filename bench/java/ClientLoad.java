@@ -153,6 +153,11 @@ public class ClientLoad {
     if (row.startsWith("sweep_")) {
       return sweepOf(fs, own).operation(row.substring("sweep_".length()));
     }
+    if (row.startsWith("job_")) {
+      writeTree(fs);
+      return new Jobs((DistributedFileSystem) fs, this::anyTreeFile, own)
+          .operation(row.substring("job_".length()));
+    }
     switch (row) {
       case "java_stat":
         writeTree(fs);
@@ -250,7 +255,7 @@ public class ClientLoad {
     in.close();
   }
 
-  private static void readSmall(FileSystem fs, Path path) throws IOException {
+  static void readSmall(FileSystem fs, Path path) throws IOException {
     FSDataInputStream in = fs.open(path);
     in.readFully(new byte[SMALL.length]);
     finish(in);
@@ -514,7 +519,7 @@ public class ClientLoad {
     finish(in);
   }
 
-  private static void expect(long expected, long found) throws IOException {
+  static void expect(long expected, long found) throws IOException {
     if (found != expected) {
       throw new IOException("expected " + expected + ", but found " + found);
     }
@@ -526,7 +531,7 @@ public class ClientLoad {
     }
   }
 
-  private static void requireAbsent(FileSystem fs, Path path) throws IOException {
+  static void requireAbsent(FileSystem fs, Path path) throws IOException {
     if (fs.exists(path)) {
       throw new IOException(path + " exists");
     }

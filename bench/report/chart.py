@@ -10,7 +10,7 @@ from bench.report.ratio import Ratio
 
 WIDTH, MARGIN, LEFT, RIGHT, TOP, LINE = 800, 16, 350, 770, 76, 21
 OURS, THEIRS, INK, GRID = "#5b9bd5", "#ed9a4a", "#1f2328", "#d8dee4"
-TITLE = "hdfsd's rate divided by Hadoop's, with Hadoop's Java client"
+TITLE = "The CPU time of Hadoop's daemons divided by that of hdfsd's, with Hadoop's Java client"
 LEGEND = "A bar ends at the median of the rounds, and its line shows their range."
 
 

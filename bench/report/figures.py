@@ -56,6 +56,11 @@ class Figures:
         self.details |= {cell: found for cell, found in source.details.items() if cell[0] == key}
         self.failures |= {row: reason for row, reason in source.failures.items() if row == key}
 
+    def of_detail(self, name: str) -> Figures:
+        """Returns figures whose values are one of the details."""
+        values = {key: found for (key, detail), found in self.details.items() if detail == name}
+        return Figures(values, self.details, self.failures)
+
     def has(self, key: str) -> bool:
         """Returns whether the row was measured or has failed."""
         return key in self.values or key in self.failures

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from statistics import median
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from textwrap import fill
 
 from bench.report.chart import chart
@@ -23,18 +22,27 @@ from bench.report.rows import (
     GAP_ROW,
     JAVA_DETAILS,
     JAVA_ROWS,
+    JOB_ROWS,
     MEMORY_ROW,
     OPERATION_COSTS,
     PYTHON,
     SITE,
+    SITE_ONLY_ROWS,
+    UNTUNED_ROWS,
     WEAK_ROWS,
+    cpu_share_in,
     key_in,
     ratio_in,
 )
 
-LOWEST_TARGET, MEAN_TARGET, MEAN_GOAL, CPU_TARGET = 1.0, 1.6, 2.0, 0.6
-CPU_CASES = ("java_small", "java_spark")
-WORKLOADS = {SITE: "ratio at the site", BARE: "in the bare tree", PYTHON: "site, no extension"}
+Measure = Callable[[str, Row, Figures, Figures], Ratio]
+MEAN_CPU_TARGET, HIGHEST_CPU_TARGET, LOWEST_RATE_TARGET = 0.5, 0.8, 1.0
+COLUMNS: Mapping[str, tuple[Measure, str]] = {
+    "CPU time at the site": (cpu_share_in, SITE),
+    "rate at the site": (ratio_in, SITE),
+    "CPU time in the bare tree": (cpu_share_in, BARE),
+    "CPU time, no extension": (cpu_share_in, PYTHON),
+}
 DETAILS = {name: JAVA_DETAILS[name] for name in ("p99_ms", "daemons_us", "jit_percent")}
 IN_README = ("java_stat", "java_small", "java_write", GAP_ROW.key, MEMORY_ROW.key)
 
@@ -50,7 +58,7 @@ class MainTable:
         sides = self._sides
         return {
             "java-client": self._overview(),
-            "java-details": self._values((*JAVA_ROWS, *WEAK_ROWS), DETAILS),
+            "java-details": self._values((*JAVA_ROWS, *SITE_ONLY_ROWS), DETAILS),
             "java-cluster": comparison((GAP_ROW, MEMORY_ROW), *sides, {}),
             "java-facts": measured_with,
         }
@@ -65,50 +73,55 @@ class MainTable:
         ]
 
     def chart(self) -> str:
-        usual = {row.title: ratio for row, ratio in self._ratios(SITE).items()}
+        def leads(rows: Iterable[Row]) -> dict[str, Ratio]:
+            return {row.title: cpu_share_in(SITE, row, *self._sides).inverse for row in rows}
+
         return chart(
             {
-                "Usual work": usual,
-                "Rarer calls, among hdfsd's worst": {
-                    row.title: ratio for row, ratio in self._ratios(SITE, WEAK_ROWS).items()
-                },
+                "Usual work": leads(JAVA_ROWS),
+                "Everyday jobs": leads((*JOB_ROWS, *UNTUNED_ROWS)),
+                "Rarer calls, among hdfsd's worst": leads(WEAK_ROWS),
                 "Geometric mean of the usual work": {
-                    "with the native extension, as above": self._mean(SITE),
-                    "without it": self._mean(PYTHON),
+                    "with the native extension, as above": self._mean(cpu_share_in, SITE).inverse,
+                    "without it": self._mean(cpu_share_in, PYTHON).inverse,
                 },
             }
         )
 
     def headline(self) -> str:
         """Returns the README's paragraph and table, or an empty string if a mean is missing."""
-        site, python = self._mean(SITE), self._mean(PYTHON)
+        site, python = self._mean(cpu_share_in, SITE), self._mean(cpu_share_in, PYTHON)
         if not (site and python):
             return ""
         text = (
             "At a test site with eight users, ACLs, quotas, snapshots, racks, block tokens and the"
-            " audit log, Hadoop's Java client"
-            f" gets {site.median:.2f} times the rate from hdfsd that it"
-            f" gets from Hadoop. That is the geometric mean of {len(self._ratios(SITE))} kinds of"
-            f" work. It is {python.median:.2f} without the native extension, as `pip install .`"
-            " gives it without Rust."
+            f" audit log, hdfsd's daemons need {site.median:.2f} of the CPU time of Hadoop's, and"
+            f" Hadoop's Java client gets {self._mean(ratio_in, SITE).median:.2f} times the rate."
+            f" These are geometric means of {len(self._measured(JAVA_ROWS))} kinds of work. Without"
+            " the native extension, as `pip install .` gives it without Rust, they are"
+            f" {python.median:.2f} and {self._mean(ratio_in, PYTHON).median:.2f}."
         )
         rows = [row for row in (*JAVA_ROWS, GAP_ROW, MEMORY_ROW) if row.key in IN_README]
-        return f"{fill(text, 120)}\n\n{self._values(rows, {})}"
+        return f"{fill(text, 120)}\n\n{self._values(rows, {'daemons_us': DETAILS['daemons_us']})}"
 
     def _overview(self) -> str:
         def line(title: str, rows: Sequence[Row]) -> list[str]:
-            ratios = {workload: self._mean(workload, rows) for workload in WORKLOADS}
-            cells = (str(ratio) or self._gap(workload, rows) for workload, ratio in ratios.items())
-            return [title, *cells, ", ".join(str(len(one)) for one in ratios.values() if one)]
+            cells, rounds = [], {}
+            for measure, workload in COLUMNS.values():
+                if workload != SITE and rows[0] not in JAVA_ROWS:
+                    cells.append("")
+                    continue
+                rounds[workload] = len(ratio := self._mean(measure, workload, rows))
+                cells.append(str(ratio) or self._gap(workload, rows))
+            return [title, *cells, ", ".join(map(str, filter(None, rounds.values())))]
 
-        lines = [line(row.title, [row]) for row in self._attempted(JAVA_ROWS)]
-        if rows := list(self._ratios(SITE)):
-            mean = line(f"geometric mean of these {len(rows)} rows", rows)
-            lines.append([f"**{cell}**" for cell in mean])
-        for row in self._attempted(WEAK_ROWS):
-            ratio = ratio_in(SITE, row, *self._sides)
-            lines.append([row.title, str(ratio) or self._gap(SITE, [row]), "", "", str(len(ratio))])
-        return markdown(("work", *WORKLOADS.values(), "rounds"), lines)
+        lines = []
+        for group in (JAVA_ROWS, JOB_ROWS, UNTUNED_ROWS, WEAK_ROWS):
+            lines += [line(row.title, [row]) for row in self._attempted(group)]
+            if group is not WEAK_ROWS and (rows := self._measured(group)):
+                mean = line(f"geometric mean of these {len(rows)} rows", rows)
+                lines.append([cell and f"**{cell}**" for cell in mean])
+        return markdown(("work", *COLUMNS, "rounds"), lines)
 
     def _values(self, rows: Iterable[Row], details: Mapping[str, str]) -> str:
         lines = (
@@ -122,43 +135,41 @@ class MainTable:
         return markdown(("at the site", "Hadoop", "hdfsd", *details.values()), lines)
 
     def _targets(self) -> Iterable[Sequence[str]]:
-        if not (mean := self._mean(SITE)):
-            return
-        ratios = self._ratios(SITE)
-        # A row that has no ratio might have been the lowest.
-        is_whole = len(ratios) == len(JAVA_ROWS)
-        lowest = min(ratios, key=lambda row: ratios[row].median)
-        yield (
-            f"the lowest ratio: {lowest.title}",
-            f"at least {LOWEST_TARGET}×",
-            str(ratios[lowest]),
-            verdict(ratios[lowest].median >= LOWEST_TARGET) if is_whole else "rows are missing",
-        )
-        yield (
-            "the geometric mean",
-            f"at least {MEAN_TARGET}×; the goal is {MEAN_GOAL:g}×",
-            str(mean),
-            verdict(mean.median >= MEAN_TARGET) if is_whole else "rows are missing",
-        )
-        for row in (row for row in ratios if row.key in CPU_CASES):
-            theirs, ours = (median(side.details[row.key, "daemons_us"]) for side in self._sides)
-            yield (
-                f"the daemons' CPU time: {row.title}",
-                f"at most {CPU_TARGET} of Hadoop's",
-                f"{ours / theirs:.2f}",
-                verdict(ours / theirs <= CPU_TARGET),
+        for name, group in (("usual work", JAVA_ROWS), ("untuned jobs", UNTUNED_ROWS)):
+            if not (rows := self._measured(group)):
+                continue
+            shares = {row.title: cpu_share_in(SITE, row, *self._sides).median for row in rows}
+            rates = {row.title: ratio_in(SITE, row, *self._sides).median for row in rows}
+            dearest, slowest = (
+                max(shares, key=shares.__getitem__),
+                min(rates, key=rates.__getitem__),
             )
+            mean = self._mean(cpu_share_in, SITE, rows).median
+            for what, bound, target, found in (
+                ("the mean of the CPU time", "at most", MEAN_CPU_TARGET, mean),
+                (
+                    f"the most CPU time, for {dearest}",
+                    "at most",
+                    HIGHEST_CPU_TARGET,
+                    shares[dearest],
+                ),
+                (f"the lowest rate, for {slowest}", "at least", LOWEST_RATE_TARGET, rates[slowest]),
+            ):
+                is_met = found <= target if bound == "at most" else found >= target
+                # A row that has no ratio might have been the worst.
+                met = verdict(is_met) if len(rows) == len(group) else "rows are missing"
+                yield f"{name}: {what}", f"{bound} {target}×", f"{found:.2f}×", met
 
     def _attempted(self, rows: Iterable[Row]) -> list[Row]:
         return [row for row in rows if any(side.has(row.key) for side in self._sides)]
 
-    def _ratios(self, workload: str, rows: Iterable[Row] = JAVA_ROWS) -> dict[Row, Ratio]:
-        return {row: ratio for row in rows if (ratio := ratio_in(workload, row, *self._sides))}
+    def _measured(self, rows: Iterable[Row]) -> list[Row]:
+        return [row for row in rows if ratio_in(SITE, row, *self._sides)]
 
-    def _mean(self, workload: str, rows: Sequence[Row] = ()) -> Ratio:
-        """Returns the mean of these rows, or else of all that have a ratio at the site."""
-        chosen = rows or self._ratios(SITE)
-        return mean_of([ratio_in(workload, row, *self._sides) for row in chosen])
+    def _mean(self, measure: Measure, workload: str, rows: Sequence[Row] = ()) -> Ratio:
+        """Returns the mean of these rows, or else of the usual work that was measured."""
+        chosen = rows or self._measured(JAVA_ROWS)
+        return mean_of([measure(workload, row, *self._sides) for row in chosen])
 
     def _gap(self, workload: str, rows: Sequence[Row]) -> str:
         keys = [key_in(workload, row.key) for row in rows]

@@ -14,7 +14,8 @@ ROUNDS_FACTOR = 3
 
 @dataclass(frozen=True, slots=True)
 class Ratio:
-    """How many times better hdfsd is. A ratio without rounds is falsy, and has no median."""
+    """A figure of one side divided by that of the other. Unless its name says otherwise, it is
+    above 1 where hdfsd is better. A ratio without rounds is falsy, and has no median."""
 
     by_round: Mapping[float, float]
 
@@ -38,6 +39,10 @@ class Ratio:
     @property
     def highest(self) -> float:
         return max(self.by_round.values())
+
+    @property
+    def inverse(self) -> Ratio:
+        return Ratio({at: 1 / ratio for at, ratio in self.by_round.items()})
 
     @property
     def is_too_wide(self) -> bool:

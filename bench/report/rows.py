@@ -28,6 +28,12 @@ def ratio_in(workload: str, row: Row, theirs: Figures, ours: Figures) -> Ratio:
     return ratio_of(own, theirs, ours, key_in(PEERS[workload], row.key))
 
 
+def cpu_share_in(workload: str, row: Row, theirs: Figures, ours: Figures) -> Ratio:
+    """Returns the CPU time of hdfsd's daemons for a row, divided by that of Hadoop's."""
+    costs = theirs.of_detail("daemons_us"), ours.of_detail("daemons_us")
+    return ratio_in(workload, replace(row, more_is_better=True), *costs)
+
+
 def _rate(key: str, title: str) -> Row:
     return Row(key, title, "/s", more_is_better=True)
 
@@ -67,7 +73,21 @@ WEAK_ROWS = tuple(
     )
 )
 """Calls that are among hdfsd's worst in the sweep. The main table repeats them in longer turns."""
-JAVA_ROUND_ROWS = (*JAVA_ROWS, *WEAK_ROWS, *CONNECTION_ROWS, GAP_ROW, MEMORY_ROW)
+JOB_ROWS = (
+    _rate("job_metastore", "a metastore adds and drops a partition"),
+    _rate("job_checkpoint", "a stream writes a checkpoint"),
+    _rate("job_copy", "a copy with attributes"),
+)
+"""Everyday jobs, whose keys are cases in bench/java/Jobs.java."""
+UNTUNED_ROWS = (
+    _rate("job_wal", "a database rolls its log"),
+    _rate("job_logs", "a node aggregates logs"),
+    _rate("job_planning", "a query is planned"),
+    _rate("job_table", "a commit to a table"),
+)
+"""Further jobs of that file. They show whether gains carry over, so never profile or tune them."""
+SITE_ONLY_ROWS = (*JOB_ROWS, *UNTUNED_ROWS, *WEAK_ROWS)
+JAVA_ROUND_ROWS = (*JAVA_ROWS, *SITE_ONLY_ROWS, *CONNECTION_ROWS, GAP_ROW, MEMORY_ROW)
 """All rows that are measured on the cluster of the main table."""
 SWEEP_ROWS = tuple(_rate(f"sweep_{case}", sweep_cases.title(case)) for case in sweep_cases.CASES)
 HSYNC_ROW = _rate("java_hsync", "`hsync` of 1 KiB, four threads")

@@ -8,7 +8,7 @@ from bench.report.figures import Figures, Row, comparison, markdown, ratio_of
 from bench.report.main_table import verdict
 from bench.report.rows import BRIEF_DETAILS, HSYNC_ROW, SWEEP_ROWS
 
-LOWEST_TARGET, MEAN_TARGET, WORST_SHOWN = 0.9, 1.2, 5
+LOWEST_TARGET, MEAN_TARGET, WORST_SHOWN = 1.0, 1.2, 5
 
 
 class SweepTable:

@@ -30,8 +30,8 @@ from bench.report.rows import (
     MEMORY_ROW,
     PYTHON,
     SITE,
+    SITE_ONLY_ROWS,
     SWEEP_ROUND_ROWS,
-    WEAK_ROWS,
 )
 from bench.rounds import site_round
 from bench.rounds.cluster_round import Mode
@@ -41,8 +41,8 @@ from bench.servers.twin_cluster import GROUP, USERS, TwinCluster, require_libhad
 
 LAST_ROW_S = 14.0
 """The usual time that one cluster needs for a row of many connections, or for the failovers."""
-WEAK_ROW_S = 55.0
-"""The time for the warm-up and the rounds of one of WEAK_ROWS."""
+SITE_ONLY_SHARE = 0.3
+"""The share of the time in which SITE_ONLY_ROWS are measured, if there are other rows too."""
 STOP_S = 20.0
 SWEEP_SETTINGS = {"dfs.namenode.delegation.token.always-use": "true"}
 SWEEP_WARMUP_S = 4.0
@@ -131,10 +131,11 @@ def measure(figures: Mapping[str, Figures], mode: Mode) -> None:
         # The failovers come last, because they kill a warm NameNode.
         last_keys = [key for key in (*CONNECTIONS, GAP_ROW.key) if mode.has(key)]
         rates_end_s = end_s - len(last_keys) * len(sides) * LAST_ROW_S
-        weak = [row for row in WEAK_ROWS if mode.has(row.key)]
-        site_round.measure(columns, mode, rates_end_s - len(weak) * WEAK_ROW_S, save)
+        usual_s = (1 - SITE_ONLY_SHARE) * (rates_end_s - monotonic())
+        has_later = mode.has(*(row.key for row in SITE_ONLY_ROWS))
+        site_round.measure(columns, mode, monotonic() + usual_s if has_later else rates_end_s, save)
         at_site = [column for column in columns if column.workload == SITE]
-        site_round.measure(at_site, mode, rates_end_s, save, weak)
+        site_round.measure(at_site, mode, rates_end_s, save, SITE_ONLY_ROWS)
         for key in last_keys:
             if monotonic() > end_s:
                 print(f"no time is left for {key}", flush=True)

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from bench.clients.java_client import JavaClient
-from bench.report.rows import JAVA_ROWS
+from bench.report.rows import JAVA_ROWS, JOB_ROWS, UNTUNED_ROWS
 from bench.servers.cpu_time import compiler_times
 from hdfsd.testing.minicluster.record import ClusterRecord
 
@@ -35,7 +35,7 @@ def record(cluster: Any) -> ClusterRecord:
     return found
 
 
-@pytest.mark.parametrize("key", [row.key for row in JAVA_ROWS])
+@pytest.mark.parametrize("key", [row.key for row in (*JAVA_ROWS, *JOB_ROWS, *UNTUNED_ROWS)])
 @pytest.mark.soak
 def test_each_row_works_the_daemons(client: JavaClient, record: ClusterRecord, key: str) -> None:
     daemons = [entry.process.pid for entry in record.running.values()]

@@ -97,7 +97,7 @@ def test_a_run_of_the_main_table_keeps_the_other_tables_and_ratios(
     def measure(sides: dict[str, Figures], _: object) -> None:
         for side, rate in (("Hadoop", 100), ("hdfsd", 300)):
             for key in ("java_stat", "bare_stat", "python_stat"):
-                sides[side].add(key, rate, round=0, p50_ms=1, p99_ms=1, daemons_us=1)
+                sides[side].add(key, rate, round=0, p50_ms=1, p99_ms=1, daemons_us=1 / rate)
         raw_results.save(tmp_path / "raw", sides, "Measured elsewhere.")
 
     page, stored = Path(shutil.copy(pages.BENCHMARKS, tmp_path)), tmp_path / "baseline.json"
@@ -118,7 +118,9 @@ def test_a_run_of_the_main_table_keeps_the_other_tables_and_ratios(
     assert ">3.00×<" in pages.CHART.read_text()
     assert "at most 10 minutes" in text
     assert text.endswith(others)
-    assert "gets 3.00 times the rate" in " ".join(pages.README.read_text().split())
+    headline = " ".join(pages.README.read_text().split())
+    assert "need 0.33 of the CPU time" in headline
+    assert "gets 3.00 times the rate" in headline
 
     pages.update(page, {"java-client": "lost"})
     monkeypatch.setitem(run.TABLES, "java", replace(run.TABLES["java"], measure=None))

@@ -24,12 +24,16 @@ def add_rounds(figures: Figures, key: str, *rates: float, cpu_us: float = 10) ->
 def test_each_column_has_its_own_peer_and_the_range_of_its_rounds() -> None:
     theirs, ours = Figures(), Figures()
     add_rounds(theirs, "java_stat", 100, 200, 400)
-    add_rounds(ours, "java_stat", 300, 400, 600)
-    add_rounds(ours, "python_stat", 50, 100)
-    add_rounds(theirs, "bare_stat", 1000)
-    add_rounds(ours, "bare_stat", 4000)
+    add_rounds(ours, "java_stat", 300, 400, 600, cpu_us=4)
+    add_rounds(ours, "python_stat", 50, 100, cpu_us=15)
+    add_rounds(theirs, "bare_stat", 1000, cpu_us=8)
+    add_rounds(ours, "bare_stat", 4000, cpu_us=2)
+    add_rounds(theirs, "job_wal", 10)
+    add_rounds(ours, "job_wal", 20, cpu_us=6)
     table = MainTable(theirs, ours).parts("")["java-client"]
-    assert "| 2.00× (1.50–3.00) | 4.00× | 0.50× (0.50–0.50) | 3, 1, 2 |" in table
+    cells = "0.40× (0.40–0.40) | 2.00× (1.50–3.00) | 0.25× | 1.50× (1.50–1.50) | 3, 1, 2"
+    assert f"| `getFileStatus` | {cells} |" in table
+    assert "| a database rolls its log | 0.60× | 2.00× |  |  | 1 |" in table
 
 
 def test_a_mean_takes_only_the_rounds_that_all_rows_have() -> None:
@@ -50,15 +54,15 @@ def test_the_targets_of_the_site_need_all_rows() -> None:
     for key in (row.key for row in JAVA_ROWS):
         add_rounds(theirs, key, 100)
         is_slow = key == "java_spark"
-        add_rounds(ours, key, 90 if is_slow else 200, cpu_us=7 if is_slow else 5)
+        add_rounds(ours, key, 90 if is_slow else 200, cpu_us=9 if is_slow else 4)
 
     def results() -> list[str]:
         lines = MainTable(theirs, ours).printed()[1].splitlines()[2:]
         return [line.strip("| ").split(" | ", 2)[2] for line in lines]
 
-    assert results() == ["0.90× | **no**", "1.89× | yes", "0.50 | yes", "0.70 | **no**"]
+    assert results() == ["0.42× | yes", "0.90× | **no**", "0.90× | **no**"]
     ours.fail("java_spark", "no reply")
-    assert results() == ["2.00× | rows are missing"] * 2 + ["0.50 | yes"]
+    assert results() == ["0.40× | rows are missing"] * 2 + ["2.00× | rows are missing"]
 
 
 def test_a_larger_factor_of_hadoop_raises_the_target_of_a_feature() -> None:
