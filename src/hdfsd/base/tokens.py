@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 
 @dataclass(frozen=True, slots=True)
@@ -15,8 +16,7 @@ class Token:
     service: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class DelegationTokenIdentifier:
+class DelegationTokenIdentifier(NamedTuple):
     """The public part of a delegation token. Its dates are in milliseconds since 1970."""
 
     owner: str

@@ -46,8 +46,7 @@ class PermissionStatus(NamedTuple):
     mode: int
 
 
-@dataclass(frozen=True, slots=True)
-class AclEntry:
+class AclEntry(NamedTuple):
     """One ACL entry. `type` and `scope` are ACL_ ordinals, and `permission` is 0..7 (rwx)."""
 
     type: int

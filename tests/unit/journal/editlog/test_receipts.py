@@ -1,6 +1,5 @@
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -61,7 +60,7 @@ def test_the_stored_form_stays() -> None:
     ids=str,
 )
 def test_other_cancellations_are_no_receipts(fields: dict[str, object]) -> None:
-    assert receipt_in(ops.CancelDelegationTokenOp(replace(op_of(LEADING).token, **fields))) is None
+    assert receipt_in(ops.CancelDelegationTokenOp(op_of(LEADING).token._replace(**fields))) is None
 
 
 def test_a_change_counts_only_with_its_last_edit() -> None:

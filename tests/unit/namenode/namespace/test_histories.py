@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -35,7 +34,7 @@ def test_marks_survive_the_edit_log_and_repeating_one_changes_nothing(world: Any
 def test_a_real_token_of_that_owner_is_no_mark() -> None:
     (op,) = histories.ops_to_repeat(History(FIRST))
     assert isinstance(op, ops.CancelDelegationTokenOp)
-    real = replace(op.token, issue_date=1, renewer="any-text")
+    real = op.token._replace(issue_date=1, renewer="any-text")
     assert histories.mark_in(ops.CancelDelegationTokenOp(real)) is None
 
 

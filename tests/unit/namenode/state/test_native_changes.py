@@ -8,7 +8,7 @@ from hdfsd.namenode.namespace.state import acl
 from hdfsd.namenode.state import native_changes
 from tests.support.fakes.small_namenode import HandlerRig
 
-DEFAULT = tuple(replace(entry, scope=ops.ACL_DEFAULT) for entry in acl.minimal(0o770))
+DEFAULT = tuple(entry._replace(scope=ops.ACL_DEFAULT) for entry in acl.minimal(0o770))
 
 
 def test_the_cache_of_inherited_acls_follows_the_setting_for_the_umask() -> None:

@@ -9,7 +9,6 @@ and all entries of the default scope. With an access ACL, the mode's group bits 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import replace
 from functools import lru_cache
 
 from hdfsd.base.containers.sized_cache import sized_cache
@@ -138,7 +137,7 @@ def _inherit(
         return None
     is_minimal = len(default) == 3
     access = [
-        replace(e, scope=ACL_ACCESS, permission=_filtered(e, mode, is_minimal)) for e in default
+        e._replace(scope=ACL_ACCESS, permission=_filtered(e, mode, is_minimal)) for e in default
     ]
     stored, mode = split(access, mode)
     return (*stored, *(default if is_directory else ())), mode
@@ -193,7 +192,7 @@ class _Builder:
         for kind in _REQUIRED:
             source = have.get((ACL_ACCESS, kind, ""))
             if (ACL_DEFAULT, kind, "") not in have and source is not None:
-                self.entries.append(replace(source, scope=ACL_DEFAULT))
+                self.entries.append(source._replace(scope=ACL_DEFAULT))
 
     def _add_masks(self) -> None:
         for scope in sorted({e.scope for e in self.entries}):
@@ -215,7 +214,7 @@ class _Builder:
 def _checked(spec: Iterable[AclEntry]) -> dict[Key, AclEntry]:
     """Returns a client's spec by key, sorted. Raises AclFault for duplicates and for too many
     entries."""
-    entries = [replace(e, name=None) if e.name == "" else e for e in spec]
+    entries = [e._replace(name=None) if e.name == "" else e for e in spec]
     for scope in (ACL_ACCESS, ACL_DEFAULT):
         _check_count(entries, scope)
     by_key: dict[Key, AclEntry] = {}

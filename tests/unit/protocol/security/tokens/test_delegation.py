@@ -34,7 +34,7 @@ def token(issuer: MemoryIssuer) -> Token:
 
 
 def altered(token: Token, **changes: object) -> Token:
-    identifier = replace(parse_identifier(token.identifier), **changes)  # type: ignore[arg-type]
+    identifier = parse_identifier(token.identifier)._replace(**changes)  # type: ignore[arg-type]
     return replace(token, identifier=write_identifier(identifier))
 
 
@@ -205,7 +205,7 @@ def test_late_edits_do_not_set_the_counters_back(token: Token) -> None:
     for count, number in enumerate(numbers, 1):
         state.add_key(DelegationKey(number, 0, b"k"))
         state.add_token(
-            replace(parse_identifier(token.identifier), sequence_number=number, master_key_id=0), 0
+            parse_identifier(token.identifier)._replace(sequence_number=number, master_key_id=0), 0
         )
         assert state.delegation_key_id == state.next_number() - 1 == max(numbers[:count])
         assert sorted(state.delegation_keys) == sorted(numbers[:count])[-RECENT_KEYS:]

@@ -40,7 +40,7 @@ def test_a_damaged_url_string_is_an_invalid_token(text: str) -> None:
 
 
 def test_a_description_stays_on_one_line() -> None:
-    assert encoding.describe_identifier(replace(IDENTIFIER, renewer="a\nb")) == (
+    assert encoding.describe_identifier(IDENTIFIER._replace(renewer="a\nb")) == (
         "owner=al, renewer=a\\nb, realUser=, issueDate=1000, maxDate=2000, sequenceNumber=7,"
         " masterKeyId=2"
     )
