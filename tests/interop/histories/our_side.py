@@ -15,7 +15,7 @@ from hdfsd.namenode.image.save import save
 from hdfsd.namenode.image.sections import ImageHeader
 from hdfsd.namenode.namespace.mutate import snapshots
 from hdfsd.namenode.namespace.mutate.requests import RequestInfo
-from hdfsd.namenode.namespace.query.status import located_status
+from hdfsd.namenode.namespace.query.status import located_file
 from hdfsd.namenode.standby.replay import replay
 from hdfsd.namenode.state.native_replay import replay_run
 from hdfsd.namenode.state.state import NameNodeState, new_namespace
@@ -92,5 +92,5 @@ class OurNameNode:
         recoveries += [block.recovery for block in ns.snapshots.unfinished_blocks.values()]
         found: set[int] = {each.source.block_id for each in recoveries if each and each.source}
         for path in (path for path, entry in shown.items() if "blocks" in entry):
-            found.update(block.block_id for block in located_status(ns, path).blocks)
+            found.update(block.block_id for block in located_file(ns, None, path, 0).blocks)
         return found

@@ -96,16 +96,14 @@ class ClientReads:
         self, request: client_namenode.GetLocatedFileInfoRequestProto, call: Call
     ) -> Generator[None, None, client_namenode.GetLocatedFileInfoResponseProto]:
         context = self._context
-        who = context.who(call.caller)
+        namespace, who = context.state.namespace, context.who(call.caller)
         answer = client_namenode.GetLocatedFileInfoResponseProto()
-        status = query.file_status(context.state.namespace, who, request.src, into=answer.fs)
+        status = query.file_status(namespace, who, request.src, into=answer.fs)
         if status is not None and status.fileType == _IS_FILE:
             # A block token lets the caller read the data, so the caller needs read permission,
             # which `located_file` checks.
             signs = request.needBlockToken and context.block_access is not None
-            if signs:
-                query.located_file(context.state.namespace, who, request.src, 0)
-            file = query.located_status(context.state.namespace, request.src)
+            file = query.located_file(namespace, who if signs else None, request.src, 0)
             yield from self._add_locations(status, file, request.src, call)
             if signs:
                 yield from self._add_tokens(status.locations, call)

@@ -583,12 +583,6 @@ def only_block(namespace: Namespace, row: int) -> BlockId | None:
     return BlockId(block_id) if block_id > 0 and row not in namespace.open_files else None
 
 
-def located_status(namespace: Namespace, path: str) -> LocatedFile:
-    """Works like `located_file`, without its checks, for a file whose status was just read."""
-    at = resolve(namespace, None, path, reading=True)
-    return _located(namespace, at.row, False, in_snapshot=at.snapshot_id != CURRENT)
-
-
 @restated_in("locations::look_up")
 def _located(ns: Namespace, row: int, atime_due: bool, *, in_snapshot: bool = False) -> LocatedFile:
     """Builds the LocatedFile of a row. With `in_snapshot`, the file counts as open only while the

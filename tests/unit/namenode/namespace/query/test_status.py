@@ -110,7 +110,6 @@ def test_located_file_leaves_the_block_being_written_out(world: Any) -> None:
     status = query.file_status(world.ns, None, "/f")
     assert status is not None
     assert status.length == 168
-    assert query.located_status(world.ns, "/f") == found
 
 
 @pytest.mark.parametrize(("age", "due"), [(0, False), (HOUR, False), (HOUR + 1, True)])

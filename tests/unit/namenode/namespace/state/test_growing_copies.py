@@ -117,7 +117,9 @@ def test_readers_ask_the_datanodes_for_a_block_that_still_grows(
 ) -> None:
     state = replay(being_written(known), ops.CreateSnapshotOp("/d", "old", 2))
     namespace = from_image(replay(snapshot(state, "new"), *changes)).namespace
-    old, new = (query.located_status(namespace, f"/d/.snapshot/{one}/f") for one in ("old", "new"))
+    old, new = (
+        query.located_file(namespace, None, f"/d/.snapshot/{one}/f", 0) for one in ("old", "new")
+    )
     assert (old.under_construction, old.length) == (False, known)
     assert (new.under_construction, new.last_open, new.length) == (True, True, 0)
     assert [block.block_id for block in new.blocks] == [BLOCK.block_id]
