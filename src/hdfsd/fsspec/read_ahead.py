@@ -74,10 +74,11 @@ class ReadAhead(BaseCache):  # type: ignore[misc]
         data.writelines(self.views(start, end))
         return data.getvalue()
 
-    def views(self, start: int, end: int) -> Iterator[memoryview]:
+    def views(self, start: int, end: int) -> Iterator[bytes | memoryview]:
         """Yields a range in parts, without copying them."""
         for piece in self._pieces(start, min(end, self.size)):
-            yield memoryview(piece.data)[start - piece.start : end - piece.start]
+            view = memoryview(piece.data)[start - piece.start : end - piece.start]
+            yield view if len(view) < len(piece.data) else piece.data  # A join would copy the view.
             start = piece.end
 
     def line_part(self, start: int, end: int) -> bytes:

@@ -15,7 +15,7 @@ from hdfsd.protocol.wire.checksum import ChecksumType, ChunkChecksum
 from hdfsd.protocol.wire.messages import data_transfer
 from hdfsd.protocol.wire.packets import Packet, Status, delimited, packet_bytes_wanted, scan_packet
 
-RUN_BYTES = 256 << 10
+RUN_BYTES = 128 << 10
 """The size of the further packets that join a piece. The memory of larger pieces would go back to
 the system after each use, and page faults would cost more than the rest of the read."""
 
