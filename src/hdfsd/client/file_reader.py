@@ -220,7 +220,8 @@ class BlockReader:
         self._namenode = namenode
         self._datanodes = datanodes
         self._path = path
-        self._block = block
+        self.block = block
+        """The block with its newest known locations."""
         self._offset = max(0, span.start - block.offset)
         self._verify, self._on_checksum = span.verify, span.on_checksum
         self._reasons: list[str] = []
@@ -230,19 +231,14 @@ class BlockReader:
         """The number of DataNodes in this round whose SASL settings differ from the client's.
         Retrying does not help against that."""
 
-    @property
-    def block(self) -> hdfs.LocatedBlockProto:
-        """Returns the block with its newest known locations."""
-        return self._block
-
     def read(self) -> Iterator[bytes]:
         """Yields the bytes of the block from the start of the span."""
-        size, settings = self._block.b.numBytes, self._datanodes.settings
+        size, settings = self.block.b.numBytes, self._datanodes.settings
         pauses_s = iter([settings.read_pause_ms / 1000] * (settings.read_rounds_max - 1))
         renewals_s = iter(self._datanodes.renewal_delays_s)
         while True:
             self._is_refused, self._mismatches = False, 0
-            nodes = self._datanodes.failed_last(self._block.locs)
+            nodes = self._datanodes.failed_last(self.block.locs)
             # In the first round, a silent DataNode is given up early if one of the `spares`
             # answers. Later rounds have no spares, so each DataNode gets the whole time-out.
             spares = [] if self._reasons else nodes
@@ -253,16 +249,16 @@ class BlockReader:
                     yield from self._read_from(node, spares[index + 1 :])
             if self._offset >= size:
                 return
-            if 0 < self._mismatches == len(self._block.locs):
+            if 0 < self._mismatches == len(self.block.locs):
                 break
             if (pause_s := next(renewals_s if self._is_refused else pauses_s, None)) is None:
                 break
             time.sleep(pause_s)
-            self._block = located_again(self._namenode, self._path, self._block)
+            self.block = located_again(self._namenode, self._path, self.block)
         reasons = "; ".join(dict.fromkeys(self._reasons)) or "No live nodes contain current block"
         # The message begins like that of Hadoop's BlockMissingException.
         raise IOFault(
-            f"Could not obtain block: {name_of(self._block.b)} file={self._path} ({reasons})"
+            f"Could not obtain block: {name_of(self.block.b)} file={self._path} ({reasons})"
         )
 
     def _read_files_of(self, node: hdfs.DatanodeInfoProto) -> Iterator[bytes]:
@@ -270,7 +266,7 @@ class BlockReader:
         local and allows it. The caller reads any remaining bytes over the network."""
         if (local := self._datanodes.short_circuit) is not None:
             address = Address(self._datanodes.host_of(node), node.id.xferPort)
-            for piece in local.read(address, self._block, self._offset, verify=self._verify):
+            for piece in local.read(address, self.block, self._offset, verify=self._verify):
                 self._offset += len(piece)
                 yield piece
 
@@ -286,7 +282,7 @@ class BlockReader:
             yield from self._request_rest(node, watch, patience_ms)
         except BadReplica as error:
             self._failed(node, error)
-            report_corrupt(self._namenode, self._block, node)
+            report_corrupt(self._namenode, self.block, node)
         except SaslFailed as error:
             self._mismatches += 1
             self._failed(node, error)
@@ -297,7 +293,7 @@ class BlockReader:
             self._failed(node, error)
 
     def _failed(self, node: hdfs.DatanodeInfoProto, error: HdfsdError) -> None:
-        log.info("%s: %s", name_of(self._block.b), error)
+        log.info("%s: %s", name_of(self.block.b), error)
         self._reasons.append(reason_of(node, error))
         self._datanodes.doubt(node)
 
@@ -307,11 +303,11 @@ class BlockReader:
         """Asks the DataNode for the rest of the block, and yields it in pieces."""
         request = data_transfer.OpReadBlockProto(
             offset=self._offset,
-            len=self._block.b.numBytes - self._offset,
+            len=self.block.b.numBytes - self._offset,
             sendChecksums=self._verify,
         )
-        request.header.CopyFrom(self._datanodes.header(self._block))
-        encoded, token = operation(Op.READ_BLOCK, request), self._block.blockToken
+        request.header.CopyFrom(self._datanodes.header(self.block))
+        encoded, token = operation(Op.READ_BLOCK, request), self.block.blockToken
         with self._datanodes.asked(
             node, encoded, token=token, watch=watch, timeout_ms=patience_ms
         ) as stream:

@@ -442,16 +442,13 @@ class _Link(asyncio.Protocol):
             self._flush()
         elif self._transport is not None and not self._flush_scheduled:
             self._flush_scheduled = True
-            self._loop.call_soon(self._flush_scheduled_frames)
-
-    def _flush_scheduled_frames(self) -> None:
-        self._flush_scheduled = False
-        self._flush()
+            self._loop.call_soon(self._flush)
 
     def _may_send(self) -> bool:
         return self._transport is not None and self._handshake is None and self._is_vetted
 
     def _flush(self) -> None:
+        self._flush_scheduled = False
         if self._out and self._may_send():
             self._write(b"".join(self._out))
             self._out.clear()
