@@ -102,9 +102,11 @@ def compare(
     if not len(changed := counts.nonzero()[0]) or counts.sum() < versions_from:
         is_settled[owners[changed]] = False
         return Comparison(is_settled, is_settled, replications)
-    is_settled &= np.maximum(blocks, 1) * (np.bincount(owners, counts) + 1) <= blocks_max
+    places, owners, counts = places[changed], owners[changed], counts[changed]
+    state_counts = np.bincount(owners, counts)[owners] + 1
+    is_settled[owners[np.maximum(blocks[owners], 1) * state_counts > blocks_max]] = False
     is_uniform = is_settled.copy()
-    if len(chosen := np.flatnonzero(is_settled[owners] & (counts > 0))):
+    if len(chosen := np.flatnonzero(is_settled[owners])):
         owners, copies = owners[chosen].repeat(counts[chosen]), versions_of(ns, places[chosen])[2]
         is_settled[owners[~_have_same_blocks(ns, states[owners], copies)]] = False
         old, new = np.asarray(ns.layout_of)[copies], np.asarray(ns.layout_of)[states[owners]]

@@ -121,9 +121,8 @@ def replication_changed(ns: Namespace, row: int) -> Sequence[Effect]:
 
 def all_blocks(ns: Namespace, row: int) -> tuple[BlockId, ...]:
     """Returns the ids of the blocks of a file, including those that only its snapshots have."""
-    head = ns.snapshots.all_rows(row)[0]
-    present = {block.block_id: None for block in ns.blocks.of(head)}
-    return tuple(present | dict.fromkeys(snapshot_blocks(ns, row)))
+    present = map(BlockId, ns.blocks.tail(ns.snapshots.all_rows(row)[0], 0)[0])
+    return tuple(dict.fromkeys([*present, *snapshot_blocks(ns, row)]))
 
 
 def snapshot_blocks(ns: Namespace, row: int) -> dict[BlockId, Block]:
