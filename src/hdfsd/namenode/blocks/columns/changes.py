@@ -17,12 +17,10 @@ from hdfsd.protocol.wire.messages import datanode
 
 def change_columns(*entries: datanode.StorageReceivedDeletedBlocksProto) -> NDArray[np.uint64]:
     """Returns a matrix whose three lines are the block ids, generation stamps and statuses."""
+    count = sum(len(entry.blocks) for entry in entries)
     try:
         data = b"".join([entry.SerializeToString() for entry in entries])
-        merged, count = (
-            _merging_type().FromString(data).changes,
-            sum(len(e.blocks) for e in entries),
-        )
+        merged = _merging_type().FromString(data).changes
         lines = merged.block.ids, merged.block.stamps, merged.statuses
         if all(len(line) == count for line in lines):
             return np.array([np.asarray(line, np.uint64) for line in lines])

@@ -137,9 +137,8 @@ class MovableBlocks:
         """Describes a group with its live units. Hadoop's balancer drops leaving and repeated
         DataNodes from the list, and then takes the wrong indices, so there are none."""
         blocks, group = self._blocks, self._blocks.owner(row)
-        if not (
-            blocks.is_stored(row) and storage.node.in_service and storage in self._holders(row)
-        ):
+        is_live = storage.node.in_service and storage in self._holders(row)
+        if not (is_live and blocks.is_stored(row)):
             return None
         by_node = {
             holder.node: (index, holder)
@@ -151,9 +150,8 @@ class MovableBlocks:
         by_node[storage.node] = row - group - 1, storage
         indices, holders = zip(*by_node.values())
         entry, layout = self._described(group, holders), blocks.layouts[group]
-        entry.update(
-            indices=bytes(indices), dataBlockNum=layout.data_units, cellSize=layout.cell_bytes
-        )
+        entry["indices"] = bytes(indices)
+        entry["dataBlockNum"], entry["cellSize"] = layout.data_units, layout.cell_bytes
         return entry
 
     def _described(self, row: int, holders: Sequence[Storage]) -> _Entry:

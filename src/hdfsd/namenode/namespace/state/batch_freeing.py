@@ -117,9 +117,8 @@ class Deletion(_Batch):
         if len(kept := rows[~is_gone]):
             _add_last_versions(ns, kept, newest[~is_gone])
             _empty(ns, kept)
-            ns.snapshots.deleted_inodes.update(
-                zip(np.asarray(ns.ids)[kept].tolist(), kept.tolist())
-            )
+            inode_ids = np.asarray(ns.ids)[kept].tolist()
+            ns.snapshots.deleted_inodes.update(zip(inode_ids, kept.tolist()))
             add_to_sets(ns.snapshots.deleted_children, _parents(ns, kept), kept)
             _place(ns, kept)
         return single
