@@ -16,9 +16,13 @@ import pytest
 from hdfsd.base.errors import HdfsdError
 from hdfsd.io.site import configuration_of
 from hdfsd.testing import Cluster
+from hdfsd.tools.mount.inodes import ROOT
+from hdfsd.tools.mount.operations import FileOperations
 from hdfsd.tools.mount.options import MountOptions
 from hdfsd.tools.mount.remote import Remote
 from hdfsd.tools.mount.rewrite import Rewrite
+from hdfsd.tools.mount.status_cache import SCAN_MISSES
+from hdfsd.tools.mount.tree import InodeTree
 from hdfsd.tools.mount.users import Users
 from tests.support.real.commands import output_of, run_hdfsd
 from tests.support.real.mounts import mounted, shell
@@ -211,3 +215,30 @@ def test_a_writer_goes_on_at_the_end_of_an_emptied_file(
         file.seek(0, os.SEEK_END)
         file.write(b"newer")
     assert hdfs_cluster.fs.cat_file("/emptied") == b"newer"
+
+
+def test_a_scan_is_answered_from_listings_without_waiting(
+    hdfs_cluster: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    names = [f"{number:02}" for number in range(SCAN_MISSES + 3)]
+    hdfs_cluster.fs.pipe({f"/scanned/{name}": b"" for name in names})
+    monkeypatch.setenv("HADOOP_CONF_DIR", str(hdfs_cluster.conf_dir))
+    options = MountOptions(cache_s=3600)
+    users = Users(configuration_of([])[0], "/scanned", options)
+    tree = InodeTree(users.top, options)
+    files, root = FileOperations(users, tree, options), tree.inodes[ROOT]
+    with closing(users.own) as user, hdfs_cluster.fs.open(f"/scanned/{names[-1]}", "ab"):
+
+        def answered() -> list[str]:
+            return [name for name in names if files.names.lookup_at_once(user, root, name)]
+
+        for name, status in files.names.listing(user, root)[2:]:
+            files.names.listed(root, name, status)
+        tree.forget()
+        assert answered() == []
+        for name in names[:SCAN_MISSES]:
+            files.names.lookup(user, root, name)
+        assert answered() == names[:-1], "only DataNodes know the length of an open file"
+        files.open(user, files.names.lookup(user, root, names[0]).inode, os.O_RDONLY)
+        assert answered() == names[1:-1]
+        assert files.finish_all()

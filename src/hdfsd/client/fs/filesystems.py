@@ -240,9 +240,9 @@ class HdfsFileSystem:
     def children(self, path: str) -> list[FileStatus]:
         return list(self.entries(path))
 
-    def entries(self, path: str, *, located: bool = False) -> Iterator[FileStatus]:
+    def entries(self, path: str, *, located: bool = False, after: str = "") -> Iterator[FileStatus]:
         """Yields the children of a directory, and holds only one page of them at a time."""
-        return self.described(path, _status_of, located=located)
+        return self.described(path, _status_of, located=located, after=after)
 
     def described(
         self,
@@ -251,11 +251,12 @@ class HdfsFileSystem:
         decode: Callable[[str, bytes], tuple[list[T], bytes, int] | None] | None = None,
         *,
         located: bool = False,
+        after: str = "",
     ) -> Iterator[T]:
         """Yields what `describe` makes of the HdfsFileStatusProto and the path of each child.
         `decode(prefix, reply)` may do the same for a whole page. It returns the entries, the last
         name and the number of remaining children, or None to decline."""
-        start_after, prefix = b"", f"{path.rstrip('/')}/"
+        start_after, prefix = after.encode(), f"{path.rstrip('/')}/"
 
         def parse(method: Method, payload: bytes) -> Any:
             return (decode and decode(prefix, payload)) or parse_reply(method, payload)

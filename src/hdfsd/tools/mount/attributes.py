@@ -55,6 +55,20 @@ class InodeAttributes:
                 status = replace(status, length=length)
             return Shown(inode, status)
 
+    def getattr_at_once(self, user: Clusters, inode: Inode) -> Shown | None:
+        """Works like `getattr` for a closed file whose status is cached. Returns None otherwise."""
+        if not (lock := self._tree.lock_of(inode)).acquire(blocking=False):
+            return None
+        try:
+            status = self._tree.cached(self._tree.whole(inode), user) if inode.is_named else None
+            if status is None or status.is_open or not inode.stands_for(status):
+                return None
+            # A file may be open under its former name, if another client has renamed it.
+            open_ids = (one.file.inode.file_id for one in self._descriptors.all())
+            return None if inode.file_id in open_ids else Shown(inode, status)
+        finally:
+            lock.release()
+
     def best_known(self, user: Clusters, inode: Inode, status: FileStatus) -> Shown:
         """Works like `getattr`, but tolerates an unknown length. A file whose DataNodes are lost
         can then still be renamed and deleted, while `stat` and reads report the error."""

@@ -156,6 +156,13 @@ class _Requests(pyfuse3.Operations):
 
         return await _in_thread(work.__name__, path, partial(self._tree.despite_moves, request))
 
+    def _at_once(
+        self, ctx: RequestContext, work: Callable[..., Shown | None], number: int, *rest: str
+    ) -> Shown | None:
+        """Calls `work` in the event loop. Finding another user's name could keep it waiting."""
+        is_own = self._users.is_own(ctx.uid)
+        return work(self._users.own, self._inode(number), *rest) if is_own else None
+
     async def _through(self, fh: int, work: Callable[..., T], *rest: Any) -> T:
         """Calls `work` in a thread, with a descriptor."""
         descriptor = self._files.descriptors[fh]
@@ -183,6 +190,8 @@ class _Requests(pyfuse3.Operations):
     # -- attributes
 
     async def getattr(self, inode: int, ctx: RequestContext) -> EntryAttributes:
+        if shown := self._at_once(ctx, self._attributes.getattr_at_once, inode):
+            return self._reply(shown)
         return self._reply(await self._as(ctx, self._attributes.getattr, inode))
 
     async def setattr(
@@ -238,6 +247,8 @@ class _Requests(pyfuse3.Operations):
     # -- names
 
     async def lookup(self, parent: int, name: bytes, ctx: RequestContext) -> EntryAttributes:
+        if shown := self._at_once(ctx, self._names.lookup_at_once, parent, _text(name)):
+            return self._reply(shown)
         return self._reply(await self._as(ctx, self._names.lookup, parent, _text(name)))
 
     async def forget(self, counts: Sequence[tuple[int, int]]) -> None:

@@ -42,6 +42,16 @@ class Names:
                 self._tree.inodes.hold(inode)
             return self._attributes.best_known(user, inode, status)
 
+    def lookup_at_once(self, user: Clusters, parent: Inode, name: str) -> Shown | None:
+        """Works like `lookup`, but returns None instead of waiting."""
+        inode = self._tree.inodes.child(parent, name)
+        if inode and parent.is_named and (shown := self._attributes.getattr_at_once(user, inode)):
+            with self._tree.table_lock:
+                if self._tree.inodes.child(parent, name) is inode:
+                    self._tree.inodes.hold(inode)
+                    return shown
+        return None
+
     @contextmanager
     def named(
         self, user: Clusters, parent: Inode, name: str, *, fresh: bool = True

@@ -13,6 +13,8 @@ from collections.abc import Hashable
 from hdfsd.client.fs.filesystem_types import FileStatus
 
 ENTRIES_MAX = 50_000
+SCAN_MISSES = 16
+"""The number of misses in the order of a directory's listing that reveal a scan, such as `du`."""
 
 
 class StatusCache:
@@ -22,6 +24,7 @@ class StatusCache:
     def __init__(self, lifetime_s: float) -> None:
         self._lifetime_s = lifetime_s
         self._entries: dict[tuple[Hashable, str], tuple[float, FileStatus]] = {}
+        self._scans: dict[tuple[Hashable, str], tuple[str, int]] = {}
 
     def get(self, user: Hashable, path: str, now_s: float) -> FileStatus | None:
         end_s, status = self._entries.get((user, path), (now_s, None))
@@ -30,4 +33,12 @@ class StatusCache:
     def put(self, user: Hashable, status: FileStatus, asked_s: float) -> None:
         if len(self._entries) >= ENTRIES_MAX:
             self._entries.clear()
+            self._scans.clear()
         self._entries[user, status.path] = asked_s + self._lifetime_s, status
+
+    def note_miss(self, user: Hashable, directory: str, name: str) -> bool:
+        """Returns whether it pays to list the entries that follow this name."""
+        last, count = self._scans.get((user, directory), ("", 0))
+        count = count + 1 if name > last else 1
+        self._scans[user, directory] = name, count % SCAN_MISSES
+        return count == SCAN_MISSES and self._lifetime_s > 0

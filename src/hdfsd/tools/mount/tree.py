@@ -7,11 +7,13 @@ import posixpath
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
+from itertools import islice
 from typing import TypeVar
 from weakref import WeakValueDictionary
 
+from hdfsd.base.errors import HdfsdError
 from hdfsd.base.paths import SNAPSHOT_DIRECTORY
 from hdfsd.client.fs.clusters import Clusters
 from hdfsd.client.fs.filesystem_types import FileStatus, status_or_none
@@ -22,6 +24,7 @@ from hdfsd.tools.mount.remote import Remote
 from hdfsd.tools.mount.status_cache import StatusCache
 
 T = TypeVar("T")
+SCAN_ENTRIES = 1000
 
 
 class InodeTree:
@@ -63,6 +66,9 @@ class InodeTree:
             return False
         return not path.endswith(f"/{SNAPSHOT_DIRECTORY}")
 
+    def cached(self, path: str, user: Clusters) -> FileStatus | None:
+        return self._cache.get(user, path, time.monotonic())
+
     def status(self, path: str, user: Clusters, *, fresh: bool = False) -> FileStatus | None:
         cache, now_s = self._cache, time.monotonic()
         if not fresh and (status := cache.get(user, path, now_s)):
@@ -73,6 +79,11 @@ class InodeTree:
             status = status_or_none(user.files, path)
         if status is not None:
             cache.put(user, status := replace(status, path=path), now_s)
+            directory, name = posixpath.split(path)
+            if not fresh and cache.note_miss(user, directory, name):
+                # The listing of a large directory has expired before a scan reaches its end.
+                with suppress(HdfsdError, OSError):
+                    list(islice(self.children(directory, user, after=name), SCAN_ENTRIES))
         return status
 
     def status_of(self, inode: Inode, user: Clusters, *, fresh: bool = False) -> FileStatus:
@@ -84,17 +95,16 @@ class InodeTree:
             raise OSError(errno.ESTALE, "the path has been deleted or replaced")
         return status
 
-    def children(self, path: str, user: Clusters) -> list[FileStatus]:
+    def children(self, path: str, user: Clusters, *, after: str = "") -> Iterator[FileStatus]:
         if not self.is_stored(path, user):
-            return user.files.children(path)
+            yield from user.files.children(path)
+            return
         cache, now_s, remote = self._cache, time.monotonic(), self.remote(path, user)
-        found = []
-        for status in remote.hdfs.entries(remote.path, located=True):
+        for status in remote.hdfs.entries(remote.path, located=True, after=after):
             if status.path == remote.path:
                 raise OSError(errno.ENOTDIR, "another client has replaced the directory")
-            found.append(replace(status, path=posixpath.join(path, status.name)))
-            cache.put(user, found[-1], now_s)
-        return found
+            cache.put(user, shown := replace(status, path=posixpath.join(path, status.name)), now_s)
+            yield shown
 
     @contextmanager
     def changing(self) -> Iterator[None]:

@@ -55,10 +55,13 @@ class Users:
         self.own = self._connect(login.user)
         self._others: dict[str, Clusters] = {}
 
+    def is_own(self, uid: int) -> bool:
+        return uid == self._own_uid or not self._is_shared
+
     def of(self, uid: int) -> Clusters:
         """Returns the client for a caller. Only the user who has mounted gets the mount's login,
         and the NameNode checks all others against its proxy rules."""
-        if uid == self._own_uid or not self._is_shared:
+        if self.is_own(uid):
             return self.own
         try:
             name = pwd.getpwuid(uid).pw_name
