@@ -24,9 +24,12 @@ from hdfsd.tools.console.paths_and_commands import (
 )
 from hdfsd.tools.console.standard_output import output_error
 from hdfsd.tools.console.valued_options import integer
+from hdfsd.tools.console.workers import ReadAhead
 
 END_BYTES = 1024
 """The number of bytes that head and tail print."""
+SMALL_BYTES = 256 << 10
+"""The size up to which cat reads files before their turn."""
 FOLLOW_PAUSE_MS = 5000
 FILE = Argument("<file>", Source.PATHS)
 
@@ -54,18 +57,21 @@ def print_bytes(chunks: Iterable[bytes]) -> int:
 class Cat(Command):
     SYNTAX = Syntax("-ignoreCrc", SOURCES)
 
-    def options(self, words: Sequence[str]) -> list[str]:
-        chosen = self.parse(words)
-        self.span = Span(verify="ignoreCrc" not in chosen)
-        return chosen.arguments
-
     def process(self, item: Item) -> None:
+        print_bytes(self.progress.counted(self.contents(item)))
+
+    def has_request(self, item: Item) -> bool:
+        return item.need().length <= SMALL_BYTES
+
+    def request(self, item: Item) -> ReadAhead[bytes]:
         need_file(item)
-        print_bytes(self.contents(item))
+        span = Span(verify="ignoreCrc" not in self.chosen)
+        chunks = ReadAhead(item.filesystem.read(item.path, span))
+        return chunks.fill(SMALL_BYTES, len) if self.has_request(item) else chunks
 
     def contents(self, item: Item) -> Iterator[bytes]:
         """Returns the bytes to print for a file."""
-        return item.filesystem.read(item.path, self.span)
+        return iter(self.answer(item))
 
 
 class Text(Cat):
@@ -132,16 +138,14 @@ class Checksum(Command):
     SYNTAX = Syntax("-v", SOURCES)
     ONLY_PRINTS = True
 
-    def options(self, words: Sequence[str]) -> list[str]:
-        chosen = self.parse(words)
-        self.with_block_size = "v" in chosen
-        return chosen.arguments
+    def request(self, item: Item) -> object:
+        need_file(item)
+        return item.filesystem.checksum(item.path)
 
     def process(self, item: Item) -> None:
-        need_file(item)
-        found = item.filesystem.checksum(item.path)
+        found = self.answer(item)
         columns = [item.text]
         columns += ["NONE"] if found is None else [found.algorithm, found.value.hex()]
-        if self.with_block_size:
+        if "v" in self.chosen:
             columns.append(f"BlockSize={item.need().block_size}")
         print("\t".join(columns))

@@ -49,19 +49,14 @@ SLOW_DECREASE = "WARNING: the waiting time may be long for DECREASING the number
 class Mkdir(Command):
     SYNTAX = Syntax("-p", PATHS)
 
-    def options(self, words: Sequence[str]) -> list[str]:
-        chosen = self.parse(words)
-        self.with_parents = "p" in chosen
-        return chosen.arguments
-
     def process(self, item: Item) -> None:
         if not item.is_directory:
             raise PathError(item.text, "Is not a directory")
-        if not self.with_parents:
+        if "p" not in self.chosen:
             raise PathError(item.text, "File exists")
 
     def process_missing(self, item: Item) -> None:
-        if not self.with_parents:
+        if "p" not in self.chosen:
             parent = posixpath.dirname(item.path)
             if status_or_none(item.filesystem, parent) is None:
                 raise not_found(item.filesystem.uri.removesuffix("/") + parent)
@@ -78,6 +73,7 @@ class Mv(CommandWithDestination):
         return arguments
 
     def process(self, item: Item) -> None:
+        self.refuse_own_descendant(item)
         target = self.target_of(item)
         if item.filesystem is not target.filesystem:
             raise PathError(item.text, "Does not match target filesystem")
@@ -95,10 +91,13 @@ class Rm(Command):
     def options(self, words: Sequence[str]) -> list[str]:
         self.chosen = self.parse(words)
         self.with_directories = "r" in self.chosen or "R" in self.chosen
+        # Moves to the trash create shared directories and print, and -safely asks questions.
+        self.is_plain = "skipTrash" in self.chosen and "safely" not in self.chosen
+        self.progress.is_enabled &= self.is_plain
         return self.chosen.arguments
 
     def expand_argument(self, argument: str) -> list[Item]:
-        items = expand(self.filesystems, argument)
+        items = expand(self.filesystems, argument, self.workers)
         if not items and "f" not in self.chosen:
             raise not_found(argument)
         return items
@@ -107,7 +106,14 @@ class Rm(Command):
         if "f" not in self.chosen:
             super().process_missing(item)
 
+    def has_request(self, item: Item) -> bool:
+        return self.is_plain
+
     def process(self, item: Item) -> None:
+        if self.answer(item):
+            print(f"Deleted {item.text}")
+
+    def request(self, item: Item) -> bool:
         if item.is_directory and not self.with_directories:
             raise PathError(item.text, "Is a directory")
         inside_mount = False
@@ -115,13 +121,13 @@ class Rm(Command):
             item.filesystem.refuse_mount_point(item.path, "delete")
             inside_mount = self.filesystems.conf.get_bool(INSIDE_MOUNT_KEY)
         if "skipTrash" not in self.chosen and move_to_trash(item, inside_mount=inside_mount):
-            return
+            return False
         if "safely" in self.chosen and not self._is_confirmed(item):
             print("Delete aborted at user request.\n", file=sys.stderr)
-            return
+            return False
         if not item.filesystem.delete(item.path, self.with_directories):
             raise PathError(item.text)
-        print(f"Deleted {item.text}")
+        return True
 
     def _is_confirmed(self, item: Item) -> bool:
         """Asks before many files are deleted."""
@@ -135,16 +141,11 @@ class Rm(Command):
 class Rmdir(Command):
     SYNTAX = Syntax("--ignore-fail-on-non-empty", Argument("<dir>", Source.PATHS, repeated=True))
 
-    def options(self, words: Sequence[str]) -> list[str]:
-        chosen = self.parse(words)
-        self.let_full_ones_be = "-ignore-fail-on-non-empty" in chosen
-        return chosen.arguments
-
     def process(self, item: Item) -> None:
         if not item.is_directory:
             raise PathError(item.text, "Is not a directory")
-        if item.children():
-            if not self.let_full_ones_be:
+        if any(item.children()):
+            if "-ignore-fail-on-non-empty" not in self.chosen:
                 raise PathError(item.text, "Directory is not empty")
         elif not item.filesystem.delete(item.path, False):
             raise PathError(item.text)
@@ -152,6 +153,7 @@ class Rmdir(Command):
 
 class Chmod(Command):
     SYNTAX = Syntax("-R", Argument("<MODE[,MODE]... | OCTALMODE>"), _CHANGED)
+    IS_SILENT = True
 
     def options(self, words: Sequence[str]) -> list[str]:
         chosen = self.parse(_modes_are_no_options(words))
@@ -162,7 +164,10 @@ class Chmod(Command):
             raise UsageError(f"chmod : {error}") from error
         return chosen.arguments[1:]
 
-    def process(self, item: Item) -> None:
+    def has_request(self, item: Item) -> bool:
+        return self.change.apply(item.need().mode, item.is_directory) != item.need().mode
+
+    def request(self, item: Item) -> None:
         status = item.followed()
         mode = self.change.apply(status.mode, status.is_directory)
         if mode == status.mode:
@@ -186,6 +191,7 @@ def _modes_are_no_options(words: Sequence[str]) -> list[str]:
 
 class Chown(Command):
     SYNTAX = Syntax("-R", Argument("[OWNER][:[GROUP]]"), _CHANGED)
+    IS_SILENT = True
 
     def options(self, words: Sequence[str]) -> list[str]:
         chosen = self.parse(words)
@@ -203,7 +209,11 @@ class Chown(Command):
             raise UsageError(f"'{text}' does not specify owner or group.")
         return owner, group
 
-    def process(self, item: Item) -> None:
+    def has_request(self, item: Item) -> bool:
+        status = item.need()
+        return self.owner not in (None, status.owner) or self.group not in (None, status.group)
+
+    def request(self, item: Item) -> None:
         status = item.followed()
         owner = None if self.owner == status.owner else self.owner
         group = None if self.group == status.group else self.group
@@ -245,23 +255,26 @@ class Setrep(Command):
 
     def process_arguments(self, items: Sequence[Item]) -> None:
         super().process_arguments(items)
-        if self.wait:
-            for item in self.changed:
-                self._wait_for(item)
+        for item in self.changed:
+            self._wait_for(item)
+
+    def request(self, item: Item) -> None:
+        if item.need().is_link:
+            raise PathError(item.text, "Symlinks unsupported")
+        is_replicated = not (item.is_directory or item.need().erasure_coding)
+        if is_replicated and not item.filesystem.set_replication(item.path, self.replication):
+            raise HdfsdError(f"Could not set replication for: {item.text}")
 
     def process(self, item: Item) -> None:
-        status = item.need()
-        if status.is_link:
-            raise PathError(item.text, "Symlinks unsupported")
-        if status.is_directory:
+        self.answer(item)
+        if item.is_directory:
             return
-        if status.erasure_coding:
+        if item.need().erasure_coding:
             print(f"Did not set replication for: {item.text}, because it's an erasure coded file.")
             return
-        if not item.filesystem.set_replication(item.path, self.replication):
-            raise HdfsdError(f"Could not set replication for: {item.text}")
         print(f"Replication {self.replication} set: {item.text}")
-        self.changed.append(item)
+        if self.wait:
+            self.changed.append(item)
 
     def _wait_for(self, item: Item) -> None:
         print(f"Waiting for {item.text} ...", end="", flush=True)

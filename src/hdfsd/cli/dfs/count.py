@@ -63,6 +63,9 @@ class Count(Command):
         return f"{text}PATHNAME"
 
     def process(self, item: Item) -> None:
+        print(self.answer(item))
+
+    def request(self, item: Item) -> str:
         filesystem, path = item.filesystem, item.path
         if self.only_quotas or self.storage_types is not None:
             text = self._usage(filesystem.quota_usage(path))
@@ -86,7 +89,7 @@ class Count(Command):
                     summary.snapshot_space_consumed,
                 )
             )
-        print(f"{text}{item.text}")
+        return f"{text}{item.text}"
 
     def _sizes(self, *sizes: int) -> list[str]:
         return [size_text(size, self.human) for size in sizes]

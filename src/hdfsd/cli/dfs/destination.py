@@ -72,12 +72,9 @@ class CommandWithDestination(Command):
             )
         return error
 
-    def process_path_argument(self, item: Item) -> None:
-        if item.is_directory:
-            self._refuse_own_descendant(item)
-        super().process_path_argument(item)
-
-    def _refuse_own_descendant(self, item: Item) -> None:
+    def refuse_own_descendant(self, item: Item) -> None:
+        if not item.is_directory or item.parent is not None:
+            return
         target = self.place_of(item)
         for (old_filesystem, old), (new_filesystem, new) in (
             ((item.filesystem, item.path), (target.filesystem, target.path)),
@@ -88,11 +85,14 @@ class CommandWithDestination(Command):
             if old_filesystem is new_filesystem and new.startswith(f"{old.rstrip('/')}/"):
                 raise HdfsdError(f"`{item.text}' to `{target.text}': is a subdirectory of itself")
 
+    def destination_of(self, source: Item) -> Item:
+        return self.destination
+
     def place_of(self, source: Item) -> Item:
         """Returns the target of a source: a child of the destination if that is a directory or
         should be one. The status of a child is not read."""
-        destination = self.destination
-        if self.depth > 0 or destination.is_directory or destination.text.endswith("/"):
+        destination = self.destination_of(source).on(self.filesystems)
+        if source.parent or destination.is_directory or destination.text.endswith("/"):
             if not destination.exists:
                 raise not_found(destination.text)
             if not destination.is_directory:
@@ -109,6 +109,6 @@ class CommandWithDestination(Command):
     def target_of(self, source: Item) -> Item:
         """Returns the target of a source, with its status."""
         target = self.place_of(source)
-        if target is not self.destination:
+        if target.text != self.destination.text:
             target.refresh()
         return target

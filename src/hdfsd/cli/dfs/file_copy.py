@@ -198,7 +198,7 @@ def prepare_directory(source: Item, target: Item) -> None:
     if source.path.startswith(RAW):
         handles = (handle_of(one.filesystem, one.path) for one in (source, target))
         zone, present = (xattrs_of(one).get(f"raw.{ZONE_XATTR}") for one in handles)
-        if zone not in (None, present) and target.children():
+        if zone not in (None, present) and any(target.children()):
             reason = "Directory is not empty, so it can't become a copy of an encryption zone"
             raise PathError(target.text, reason)
         _attributes(source, target).prepare_directory()

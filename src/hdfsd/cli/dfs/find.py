@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Sequence
 
 from hdfsd.base.command_syntax import (
@@ -38,12 +37,7 @@ class Find(Command):
         return rest[:first] or ["."]
 
     def process(self, item: Item) -> None:
-        if "-L" in self.link_options or (self.link_options and self.depth == 0):
+        if "-L" in self.link_options or (self.link_options and item.parent is None):
             item.status = item.followed()
         name = item.path.rpartition("/")[2]
-        apply_steps(self.steps, name, lambda end: print_path(item.text, end))
-
-
-def print_path(text: str, end: str) -> None:
-    """Prints a path as typed."""
-    sys.stdout.write(f"{text}{end}")
+        apply_steps(self.steps, name, lambda end: print(item.text, end=end))

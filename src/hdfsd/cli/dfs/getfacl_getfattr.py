@@ -41,15 +41,21 @@ class Getfacl(Command):
             raise UsageError("Too many arguments")
         return chosen.arguments
 
+    def has_request(self, item: Item) -> bool:
+        return item.need().has_acl
+
+    def request(self, item: Item) -> list[AclEntry]:
+        if not self.has_request(item):
+            return whole_acl((), item.need().mode)
+        attributes, path = attributes_of(item, "open")
+        return attributes.acl(path, item.need().mode)
+
     def process(self, item: Item) -> None:
         status = item.need()
         print(f"# file: {item.text}\n# owner: {status.owner}\n# group: {status.group}")
         if status.mode & STICKY:
             print(f"# flags: --{'t' if status.mode & OTHERS_EXECUTE else 'T'}")
-        entries = whole_acl((), status.mode)
-        if status.has_acl:
-            attributes, path = attributes_of(item, "open")
-            entries = attributes.acl(path, status.mode)
+        entries = self.answer(item)
         for scope in (ACCESS, DEFAULT):
             print_entries([entry for entry in entries if entry.scope == scope])
         print()
@@ -93,17 +99,15 @@ class Getfattr(Command):
 
     def process(self, item: Item) -> None:
         print(f"# file: {item.text}")
+        for name, value in self.answer(item):
+            print(f"{name}={encode_xattr_value(value, self.encoding)}" if value else name)
+
+    def request(self, item: Item) -> list[tuple[str, bytes]]:
         attributes, path = attributes_of(item, "getXAttrs" if self.dumps else "getXAttr")
         if self.dumps:
             found = {xattr_name(each): each.value for each in attributes.xattrs(path)}
-            for name in hash_map_order(list(found)):
-                self._print(name, found[name])
-        else:
-            name = self.attribute_name or ""
-            namespace, rest = typed_xattr_name(attributes, name)
-            wanted = xattr.XAttrProto(namespace=namespace, name=rest)  # type: ignore[arg-type]
-            for each in attributes.xattrs(path, [wanted]):
-                self._print(name, each.value)
-
-    def _print(self, name: str, value: bytes) -> None:
-        print(f"{name}={encode_xattr_value(value, self.encoding)}" if value else name)
+            return [(name, found[name]) for name in hash_map_order(list(found))]
+        name = self.attribute_name or ""
+        namespace, rest = typed_xattr_name(attributes, name)
+        wanted = xattr.XAttrProto(namespace=namespace, name=rest)  # type: ignore[arg-type]
+        return [(name, each.value) for each in attributes.xattrs(path, [wanted])]

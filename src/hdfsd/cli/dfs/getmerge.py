@@ -51,14 +51,15 @@ class Getmerge(Command):
         self.exit_code = 1
         super().process_missing(item)
 
-    def arranged(self, parent: Item | None, items: Sequence[Item]) -> Sequence[Item]:
+    def arranged(self, parent: Item, items: Sequence[Item]) -> Sequence[Item]:
         return sorted(items, key=lambda item: uris.order(item.path))
 
     def process(self, item: Item) -> None:
         if not item.is_directory:
             self.sources.append(item)
-        elif self.depth == 0:
-            self.descend(item)
+
+    def descends(self, item: Item) -> bool:
+        return item.is_directory and item.parent is None
 
     def _merged(self) -> Iterator[bytes]:
         for item in self.sources:

@@ -42,11 +42,9 @@ class Ls(Command):
         self.policy_width = 0
         return self.chosen.arguments or ["."]
 
-    def process_path_argument(self, item: Item) -> None:
-        if item.is_directory and "d" not in self.chosen:
-            self.descend(item)
-        else:
-            super().process_path_argument(item)
+    def descends(self, item: Item) -> bool:
+        is_named = item.parent is None and "d" not in self.chosen
+        return item.is_directory and (self.recursive or is_named)
 
     def arranged(self, parent: Item | None, items: Sequence[Item]) -> Sequence[Item]:
         if parent is not None and not self.recursive and items:
@@ -88,6 +86,10 @@ class Ls(Command):
         self.policy_width = max(map(len, found.values()))
 
     def process(self, item: Item) -> None:
+        if item.parent is None:
+            if self.descends(item):
+                return
+            self.arranged(None, [item])
         name = item.text
         if "q" in self.chosen:
             name = "".join(c if c.isprintable() else "?" for c in name)
@@ -165,7 +167,7 @@ def _utc(milliseconds: int) -> str:
 
 class Du(Command):
     SYNTAX = Syntax("-s", "-h", "-v", "-x", PATHS, least=0)
-    ONLY_PRINTS = True
+    ONLY_PRINTS = IS_SILENT = True
 
     def options(self, words: Sequence[str]) -> list[str]:
         self.chosen = self.parse(words)
@@ -179,14 +181,15 @@ class Du(Command):
         if len(self.rows) > heads:
             print("\n".join(table_lines(self.rows, frozenset())))
 
-    def process_path_argument(self, item: Item) -> None:
-        if item.is_directory and "s" not in self.chosen:
-            self.descend(item)
-        else:
-            super().process_path_argument(item)
+    def descends(self, item: Item) -> bool:
+        return item.is_directory and item.parent is None and "s" not in self.chosen
+
+    def request(self, item: Item) -> object:
+        return None if self.descends(item) else item.filesystem.content_summary(item.path)
 
     def process(self, item: Item) -> None:
-        summary = item.filesystem.content_summary(item.path)
+        if (summary := self.answer(item)) is None:
+            return
         length, consumed = summary.length, summary.space_consumed
         if "x" in self.chosen:
             if summary.missing_field:

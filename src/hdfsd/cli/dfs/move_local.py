@@ -13,7 +13,7 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.base.errors import HdfsdError, UsageError
 from hdfsd.cli.dfs.copy import LOCAL_SOURCES, PUT_FLAGS, QUEUE_SIZE, THREAD_COUNT, Put
-from hdfsd.client.fs.filesystems import FileSystems
+from hdfsd.cli.dfs.copy_base import Target
 from hdfsd.tools.console.paths_and_commands import (
     DESTINATION,
     LOCAL_DESTINATION,
@@ -38,25 +38,20 @@ class MoveFromLocal(Put):
             raise UsageError(f"Illegal option {THREAD_COUNT.name}")
         return super().options(words)
 
-    def process(self, item: Item) -> None:
-        if item.is_directory and not self.in_new_directory:
-            target = self.target_of(item)
-            if target.is_directory:
-                # Unlike copies, moves do not merge directories.
-                raise PathError(target.text, "File exists")
-        super().process(item)
+    def copy_directory(self, source: Item, target: Item) -> Target:
+        if target.is_directory:  # Unlike copies, moves do not merge directories.
+            raise PathError(target.text, "File exists")
+        return super().copy_directory(source, target)
 
-    def copy(self, source: Item, target: Item, is_known: bool, filesystems: FileSystems) -> None:
-        super().copy(source, target, is_known, filesystems)
+    def copy(self, source: Item, target: Item) -> None:
+        super().copy(source, target)
         source.filesystem.delete(source.path, False)
 
-    def process_after(self, item: Item) -> None:
-        if not item.is_directory:
-            return
-        self.finish_copies()
-        if item.filesystem.children(item.path):
-            raise HdfsdError(f"Directory {item.path} is not empty")
-        item.filesystem.delete(item.path, False)
+    def process_after(self, directory: Item) -> None:
+        super().process_after(directory)
+        if any(directory.children()):
+            raise HdfsdError(f"Directory {directory.path} is not empty")
+        directory.filesystem.delete(directory.path, False)
 
 
 class MoveToLocal(Command):

@@ -36,6 +36,7 @@ class Setfacl(Command):
         PATH,
         spelling="[-R] [{-b|-k} {-m|-x <acl_spec>} <path>]|[--set <acl_spec> <path>]",
     )
+    IS_SILENT = True
 
     def options(self, words: Sequence[str]) -> list[str]:
         # Hadoop parses all options as flags, and takes the first argument for <acl_spec>.
@@ -54,7 +55,7 @@ class Setfacl(Command):
         (self.action,) = actions
         return arguments
 
-    def process(self, item: Item) -> None:
+    def request(self, item: Item) -> None:
         attributes, path = attributes_of(item, ACL_OPERATIONS[self.action])
         if self.action == "b":
             attributes.remove_acl(path)
@@ -106,7 +107,7 @@ class Setfattr(Command):
         self.attribute_name, self.value = name or removed or "", value
         return arguments
 
-    def process(self, item: Item) -> None:
+    def request(self, item: Item) -> None:
         attributes, path = attributes_of(item, "removeXAttr" if self.removes else "setXAttr")
         namespace, name = typed_xattr_name(attributes, self.attribute_name)
         attribute = xattr.XAttrProto(

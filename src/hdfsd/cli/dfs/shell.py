@@ -24,6 +24,7 @@ from hdfsd.io.site import configuration_of
 from hdfsd.tools.console.hints import print_cure
 from hdfsd.tools.console.missing_configuration import is_unconfigured, report
 from hdfsd.tools.console.paths_and_commands import Command
+from hdfsd.tools.console.workers import Workers
 
 PLACES: Mapping[str, str] = {
     "appendToFile": "copy.AppendToFile",
@@ -133,10 +134,10 @@ def main(arguments: Sequence[str], *, with_notice: bool = False) -> int:
         print(f"{word[1:]}: DEPRECATED: Please use '{new} {added}' instead.", file=sys.stderr)
         words.insert(0, added)
     reports = with_notice and is_unconfigured(arguments)
-    filesystems = _UnconfiguredFileSystems(conf) if reports else FileSystems(conf)
+    workers = Workers(conf, _UnconfiguredFileSystems if reports else FileSystems)
     try:
         refuse_overloaded_schemes(conf)
-        return kind(word[1:], filesystems).run(words)
+        return kind(word[1:], workers).run(words)
     except UsageError as error:
         print(f"{word}: {error}\n{USAGE_PREFIX} {word} {kind.USAGE}", file=sys.stderr)
         print_cure(f"{word}: {error}")
@@ -145,7 +146,7 @@ def main(arguments: Sequence[str], *, with_notice: bool = False) -> int:
         print(f"{word[1:]}: {error}", file=sys.stderr)
         return 1
     finally:
-        filesystems.close()
+        workers.close()
 
 
 def _unknown(word: str) -> int:

@@ -23,6 +23,7 @@ TIME = Option("-t", Argument("TIMESTAMP (yyyyMMdd:HHmmss) "))
 
 class Touch(Command):
     SYNTAX = Syntax("-a", "-m", TIME, "-c", PATHS)
+    IS_SILENT = True
 
     def options(self, words: Sequence[str]) -> list[str]:
         line = parse_by_name(Syntax(TIME), words)
@@ -34,9 +35,6 @@ class Touch(Command):
         self.creates = "c" not in chosen
         return chosen.arguments
 
-    def process(self, item: Item) -> None:
-        self._set_times(item)
-
     def process_missing(self, item: Item) -> None:
         if not item.parent_exists():
             raise not_found(item.text, item.uri)
@@ -44,9 +42,9 @@ class Touch(Command):
             return
         item.filesystem.write(item.path, iter(()), False)
         if self.given_ms is not None:
-            self._set_times(item)
+            self.request(item)
 
-    def _set_times(self, item: Item) -> None:
+    def request(self, item: Item) -> None:
         now_ms = time.time_ns() // 1_000_000 if self.given_ms is None else self.given_ms
         item.filesystem.set_times(
             item.path,

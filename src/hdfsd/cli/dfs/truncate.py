@@ -12,26 +12,17 @@ from hdfsd.base.command_syntax import (
 )
 from hdfsd.base.errors import UsageError
 from hdfsd.client.fs.filesystems import HdfsFileSystem
-from hdfsd.protocol.wire.messages import client_namenode
 from hdfsd.tools.console.paths_and_commands import Command, Item, PathError
 from hdfsd.tools.console.valued_options import integer
 
 POLL_S = 1
 
 
-def truncate(item: Item, length: int) -> bool:
-    """Truncates a file. Returns False if DataNodes have yet to shorten the last block."""
-    return item.filesystem.truncate(item.path, length)
-
-
 def _is_open(item: Item) -> bool:
     """Returns whether HDFS has yet to close a file. A file whose last block is copied for a
     snapshot has its new length before that. WebHDFS has no such query."""
     filesystem, path = item.stored("isFileClosed")
-    if not isinstance(filesystem, HdfsFileSystem):
-        return False
-    request = client_namenode.IsFileClosedRequestProto(src=path)
-    return not filesystem.call_active("isFileClosed", request).result
+    return isinstance(filesystem, HdfsFileSystem) and not filesystem.is_closed(path)
 
 
 class Truncate(Command):
@@ -65,7 +56,7 @@ class Truncate(Command):
                 f"Cannot truncate to a larger file size. Current size: {length},"
                 f" truncate size: {self.length}."
             )
-        if truncate(item, self.length):
+        if item.filesystem.truncate(item.path, self.length):
             print(f"Truncated {item.text} to length: {self.length}")
         elif self.waits:
             self.unfinished.append(item)

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import posixpath
 import sys
-from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
-from contextlib import contextmanager
-from dataclasses import dataclass, field
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from concurrent.futures import Future
+from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import ClassVar, TypeVar
+from itertools import accumulate
+from typing import Any, ClassVar, TypeVar
 from urllib.parse import unquote
 
 from hdfsd.base import uris
@@ -31,17 +33,25 @@ from hdfsd.client.fs.filesystem_types import (
     must_be_utf8,
     status_or_none,
 )
-from hdfsd.client.fs.filesystems import AnyFileSystem, FileSystems
+from hdfsd.client.fs.filesystems import AnyFileSystem, FileSystems, HdfsFileSystem
 from hdfsd.client.fs.local_filesystem import LocalFileSystem
 from hdfsd.client.fs.matching import matching
 from hdfsd.client.fs.view_filesystem import ViewFileSystem
 from hdfsd.tools.console.hints import print_cure
-from hdfsd.tools.console.standard_output import output_error
+from hdfsd.tools.console.progress import Progress
+from hdfsd.tools.console.standard_output import output_error, writes_to_file
+from hdfsd.tools.console.workers import ReadAhead, Workers
 
 T = TypeVar("T")
 SOURCES = Argument("<src>", Source.PATHS, repeated=True)
 DESTINATION = Argument("<dst>", Source.PATHS)
 LOCAL_DESTINATION = Argument("<localdst>", Source.LOCAL_FILES)
+AHEAD_MAX = 256
+"""The number of items after the present one whose requests may begin."""
+UNLISTED_WEIGHT = 8
+"""The number of items for which a directory counts while its entries are unknown."""
+ENTRIES_AHEAD_MAX = 999
+"""The size of a directory above which its listing pauses until all earlier ones are complete."""
 
 
 def as_typed(parse: Callable[[], T]) -> T:
@@ -75,6 +85,11 @@ class Item:
     text: str
     path: str
     status: FileStatus | None
+    parent: Item | None = None
+    """The directory in which a walk has found the item."""
+    job: Future[Any] | None = None
+    """The item's `Command.request`, once it has begun."""
+    listing: ReadAhead[Item] | None = None
 
     @property
     def exists(self) -> bool:
@@ -109,11 +124,11 @@ class Item:
             return self.filesystem.mounted(self.path, operation)
         return self.filesystem, self.path
 
-    def child(self, status: FileStatus) -> Item:
-        """Returns the entry of this directory that has this status."""
-        found = self.entry(status.name)
-        found.status = status
-        return found
+    def on(self, filesystems: FileSystems) -> Item:
+        """Returns this item for the thread that owns these file systems."""
+        if isinstance(self.filesystem, HdfsFileSystem):
+            return self
+        return replace(self, filesystem=filesystems.of(self.filesystem.uri))
 
     def entry(self, name: str) -> Item:
         """Returns an entry of this directory, written in the same form as this path. Its status is
@@ -124,14 +139,15 @@ class Item:
             text = f"{self.text}{'' if self.text.endswith('/') else '/'}{name}"
         return Item(self.filesystem, text, posixpath.join(self.path, name), None)
 
-    def children(self) -> list[Item]:
-        """Returns the entries of this directory, in the order in which the file system lists
+    def children(self) -> Iterator[Item]:
+        """Yields the entries of this directory, in the order in which the file system lists
         them."""
-        return [self.child(status) for status in self.filesystem.children(self.path)]
-
-    def sibling(self, suffix: str) -> Item:
-        """Returns the item whose name is this one's with a suffix. Its status is not read."""
-        return Item(self.filesystem, self.text + suffix, self.path + suffix, None)
+        files = self.filesystem
+        listed = files.entries if isinstance(files, HdfsFileSystem) else files.children
+        for status in listed(self.path):
+            child = self.entry(status.name)
+            child.status, child.parent = status, self
+            yield child
 
     def parent_exists(self) -> bool:
         """Returns whether the parent exists. For `a/`, `.` and `..`, it checks the path itself
@@ -139,6 +155,10 @@ class Item:
         name = uris.parse(self.text).path.rpartition("/")[2]
         path = self.path if name in ("", ".", "..") else posixpath.dirname(self.path)
         return status_or_none(self.filesystem, path) is not None
+
+
+Levels = list[tuple[Item | None, deque[Item]]]
+"""The directories that a walk is in, each with its remaining entries. The first has no item."""
 
 
 def resolved(filesystem: AnyFileSystem, path: str) -> tuple[AnyFileSystem, str]:
@@ -195,7 +215,7 @@ def local_item(filesystems: FileSystems, text: str, *, is_target: bool = False) 
     return literal if is_target and not decoded.exists and literal.parent_exists() else decoded
 
 
-def expand(filesystems: FileSystems, text: str) -> list[Item]:
+def expand(filesystems: FileSystems, text: str, workers: Workers | None = None) -> list[Item]:
     """Returns the items that match a path or pattern. A missing plain path gives an item without
     status."""
     if not text:
@@ -209,11 +229,12 @@ def expand(filesystems: FileSystems, text: str) -> list[Item]:
         if status is None:
             return [Item(filesystem, text, path, None)]
         return [Item(filesystem, _as_typed(filesystem, text, path), path, status)]
+    mapped = workers.map if workers and isinstance(filesystem, HdfsFileSystem) else map
     matches = partial(matching, partial(status_or_none, filesystem), filesystem.children)
     found = {
         status.path: status
         for pattern in expand_braces_with_slashes(text)
-        for status in matches(absolute(filesystem, pattern)).values()
+        for status in matches(absolute(filesystem, pattern), mapped).values()
     }
     if not found and not has_wildcard(text):
         name = unescape(text)
@@ -265,40 +286,59 @@ class Options:
 
 
 class Command:
-    """One run of one shell command. Subclasses define what happens to each path."""
+    """One run of one shell command. Subclasses define what happens to each path.
+
+    Items are processed one at a time and depth first, so output and errors have Hadoop's order.
+    Only `request` runs ahead, in other threads. It begins after the request for the item's
+    directory has succeeded, and after all earlier arguments that share a path with it are done.
+    """
 
     SYNTAX: ClassVar[Syntax]
     USAGE: ClassVar[str]
     """The text of `SYNTAX`, which follows the command's name in its usage line."""
     ONLY_PRINTS: ClassVar[bool] = False
     """Whether the command has nothing more to do once its output can't be written."""
+    IS_SILENT: ClassVar[bool] = False
+    """Whether the command prints nothing during its walk that a progress line would disturb."""
 
     def __init_subclass__(cls) -> None:
         if "SYNTAX" in vars(cls):
             cls.USAGE = str(cls.SYNTAX)
 
-    def __init__(self, name: str, filesystems: FileSystems) -> None:
+    def __init__(self, name: str, workers: Workers) -> None:
         self.name = name
-        self.filesystems = filesystems
+        self.workers = workers
         self.recursive = False
-        self.depth = 0
+        self.ahead_max = AHEAD_MAX
         self.error_count = 0
         self.exit_code = 0
+        self.progress = Progress()
+        self.progress.is_enabled &= self.IS_SILENT or writes_to_file()
+
+    @property
+    def filesystems(self) -> FileSystems:
+        return self.workers.filesystems
 
     def run(self, words: Sequence[str]) -> int:
         """Returns the exit code: 0, or 1 if any path failed. Raises UsageError."""
         try:
-            arguments = self.options(words)
-            self.process_arguments(self.expand_all(arguments))
+            self._reporting(lambda: self.process_arguments(self.expand_all(self.options(words))))
+        finally:
+            self.progress.clear()
+        return self.exit_code if self.error_count == 0 else 1
+
+    def _reporting(self, work: Callable[..., object], *arguments: object) -> None:
+        try:
+            work(*arguments)
         except UsageError:
             raise
         except (HdfsdError, OSError) as error:
             self.report(error)
-        return self.exit_code if self.error_count == 0 else 1
 
     def options(self, words: Sequence[str]) -> list[str]:
         """Evaluates the options; returns the arguments that are paths."""
-        return self.parse(words).arguments
+        self.chosen = self.parse(words)
+        return self.chosen.arguments
 
     def parse(self, words: Sequence[str], *, without: Option | None = None) -> Options:
         """Parses the words as `SYNTAX` declares them; the result names each option without its
@@ -310,106 +350,136 @@ class Command:
     def expand_all(self, arguments: Sequence[str]) -> list[Item]:
         """Returns the items of all arguments. An argument that can't be expanded is reported and
         skipped."""
+
+        def expanded(argument: str) -> Iterator[Item]:
+            yield from self.expand_argument(argument)
+
+        def begun(argument: str) -> ReadAhead[Item]:
+            # A pattern needs the workers itself, so this thread expands it.
+            found = ReadAhead(expanded(argument))
+            return found if is_pattern(argument) else found.fill()
+
         items: list[Item] = []
-        for argument in arguments:
-            try:
-                items += self.expand_argument(argument)
-            except UsageError:
-                raise
-            except (HdfsdError, OSError) as error:
-                self.report(error)
+        is_remote = uris.default_filesystem(self.filesystems.settings.default_fs).authority
+        for found in (self.workers.map if is_remote and arguments[2:] else map)(begun, arguments):
+            self._reporting(items.extend, (item.on(self.filesystems) for item in found))
         return items
 
     def expand_argument(self, argument: str) -> list[Item]:
         """Returns the items that one argument matches. Raises PathError if there is none."""
-        items = expand(self.filesystems, argument)
+        items = expand(self.filesystems, argument, self.workers)
         if not items:
             raise not_found(argument)
         return items
 
     def process_arguments(self, items: Sequence[Item]) -> None:
         """Processes all items; the errors of each are reported separately."""
-        for item in items:
-            try:
-                if item.exists:
-                    self.process_path_argument(item)
-                else:
-                    self.process_missing(item)
-            except UsageError:
-                raise
-            except (HdfsdError, OSError) as error:
-                self.report(error)
+        for group in independent_groups(items, self.touched_paths):
+            # The open directories are in a list, because a tree may be deeper than Python's stack.
+            levels: Levels = [(None, deque(group))]
+            while levels:
+                self._reporting(self._step, levels)
+        self.progress.clear()
 
-    def process_path_argument(self, item: Item) -> None:
-        """Processes one item of the command line that exists."""
-        self.depth = 0
-        self.process_items(None, [item])
+    def _step(self, levels: Levels) -> None:
+        """Processes the next item, or finishes the innermost directory."""
+        directory, waiting = levels[-1]
+        if not waiting:
+            levels.pop()
+            if directory is not None:
+                self.process_after(directory)
+            return
+        if not (item := waiting.popleft()).exists:
+            self.process_missing(item)
+            return
+        if self.ONLY_PRINTS and output_error() is not None:
+            return
+        is_alone = directory is None and not waiting
+        if not (item.job.done() if item.job else is_alone or not self._may_begin(item)):
+            self._look_ahead([*(rest for _, rest in levels), [item]])
+        try:
+            self.process(item)
+            if self.descends(item):
+                self.answer(item)
+                children = self.arranged(item, list(item.listing or item.children()))
+                levels.append((item, deque(children)))
+        finally:
+            item.listing = None
+            if not item.is_directory:
+                item.job = None  # The answer may be the contents of a file.
+                self.progress.add(1, 0)
+
+    def _look_ahead(self, levels: Iterable[Iterable[Item]]) -> None:
+        """Begins the requests of the items that come next, as far as they are known."""
+        stack, room, is_first = [iter(level) for level in levels], self.ahead_max, True
+        while stack and room > 0:
+            if (item := next(stack[-1], None)) is None:
+                stack.pop()
+                continue
+            room -= 1
+            if item.job is None and self._may_begin(item):
+                item.job = self.workers.submit(self._work, item)
+            elif item.listing and (item.listing.fill() if is_first else item.listing).is_whole:
+                stack.append(iter(item.listing.held))
+                continue
+            if item.is_directory and self.descends(item):
+                room, is_first = room - UNLISTED_WEIGHT, False
+
+    def _may_begin(self, item: Item) -> bool:
+        is_plain = item.status is not None and not item.status.is_link
+        return is_plain and self.workers.count > 1 and self.overlaps(item)
+
+    def _work(self, item: Item) -> object:
+        answer = self.request(item.on(self.filesystems))
+        if self.descends(item):
+            listing = ReadAhead(item.children())
+            is_paged = isinstance(item.filesystem, HdfsFileSystem)
+            item.listing = listing.fill(ENTRIES_AHEAD_MAX) if is_paged else listing
+        return answer
+
+    def touched_paths(self, item: Item) -> list[str]:
+        """Returns the roots of the trees that the command reads or changes for an argument."""
+        return [resolved(item.filesystem, item.path)[1]]
+
+    def overlaps(self, item: Item) -> bool:
+        """Returns whether the request and the listing of an item may run ahead."""
+        is_needed = self.descends(item) or self.has_request(item)
+        return is_needed and not isinstance(
+            resolved(item.filesystem, item.path)[0], LocalFileSystem
+        )
+
+    def has_request(self, item: Item) -> bool:
+        return type(self).request is not Command.request
+
+    def request(self, item: Item) -> object:
+        """Makes the calls for one item. Any thread may run this, so it must not print."""
+
+    def answer(self, item: Item) -> Any:
+        """Returns the result of the item's request, or raises its error."""
+        if item.job is None:
+            item.job = Future()
+            item.job.set_result(self.request(item))
+        return item.job.result()
+
+    def descends(self, item: Item) -> bool:
+        """Returns whether the walk enters an item."""
+        return self.recursive and item.is_directory
 
     def process_missing(self, item: Item) -> None:
         """Handles a missing item of the command line. That is an error unless the command creates
         the item."""
         raise not_found(item.text)
 
-    def process_items(self, parent: Item | None, items: Sequence[Item]) -> None:
-        """Processes the items of one directory (`parent`), or one item of the command line.
-
-        The directories that are in progress are kept in a list, because a tree may be deeper than
-        Python's stack."""
-        levels = [self._level(self.arranged(parent, items))]
-        try:
-            while levels:
-                children = next(levels[-1], None)
-                if children is None:
-                    levels.pop()
-                else:
-                    levels.append(self._level(children))
-        finally:
-            for level in reversed(levels):
-                level.close()
-
-    def _level(self, items: Sequence[Item]) -> Generator[Sequence[Item], None, None]:
-        """Processes the items of one directory. Yields the children of each directory among them,
-        and continues when the caller has processed those."""
-        for item in items:
-            if self.ONLY_PRINTS and output_error() is not None:
-                return
-            try:
-                self.process(item)
-                if self.recursive and item.is_directory:
-                    with self.inside(item):
-                        yield self.arranged(item, item.children())
-                self.process_after(item)
-            except UsageError:
-                raise
-            except (HdfsdError, OSError) as error:
-                self.report(error)
-
-    def arranged(self, parent: Item | None, items: Sequence[Item]) -> Sequence[Item]:
+    def arranged(self, parent: Item, items: Sequence[Item]) -> Sequence[Item]:
         """Returns the items of a directory in the order in which they are processed."""
         return items
 
-    @contextmanager
-    def inside(self, directory: Item) -> Iterator[None]:
-        """Surrounds the processing of the children of a directory."""
-        self.depth += 1
-        try:
-            yield
-        finally:
-            self.depth -= 1
-
     def process(self, item: Item) -> None:
-        """Performs the command on one item."""
-        raise NotImplementedError
+        """Performs the command on one item, when its turn has come."""
+        self.answer(item)
 
-    def process_after(self, item: Item) -> None:
-        """Finishes an item after its children have been processed."""
-
-    def descend(self, item: Item) -> None:
-        """Processes the children of a directory."""
-        if not item.is_directory:
-            raise PathError(item.text, "Is not a directory")
-        with self.inside(item):
-            self.process_items(item, item.children())
+    def process_after(self, directory: Item) -> None:
+        """Finishes a directory after its children have been processed."""
 
     def report(self, error: Exception) -> None:
         """Prints one line to standard error, and a cure for the first error. The exit code
@@ -421,8 +491,30 @@ class Command:
 
     def warn(self, message: str) -> None:
         """Prints one line to standard error."""
+        self.progress.clear()
         sys.stdout.flush()
         print(f"{self.name}: {message}", file=sys.stderr)
+
+
+def independent_groups(
+    items: Iterable[Item], paths_of: Callable[[Item], list[str]]
+) -> Iterator[list[Item]]:
+    """Splits the items before each one whose paths equal, contain or lie below an earlier path of
+    its group. File systems are not compared, because one cluster may have several names."""
+    group: list[Item] = []
+    roots: set[str] = set()
+    covered: set[str] = set()
+    for item in items:
+        # A reserved path may be another name of any path.
+        own = {"" if one.startswith("/.reserved/") else one.rstrip("/") for one in paths_of(item)}
+        lineage = {above for one in own for above in accumulate(one.split("/"), "{}/{}".format)}
+        if own & covered or lineage & roots:
+            yield group
+            group, roots, covered = [], set(), set()
+        group.append(item)
+        roots |= own
+        covered |= lineage
+    yield group
 
 
 def message_of(error: Exception) -> str:

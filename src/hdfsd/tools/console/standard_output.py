@@ -10,6 +10,7 @@ from __future__ import annotations
 import io
 import os
 import select
+import stat
 import sys
 
 
@@ -60,3 +61,11 @@ def output_error() -> OSError | None:
     """Returns the error that stopped standard output, or None."""
     raw = getattr(getattr(sys.stdout, "buffer", None), "raw", None)
     return raw.error if isinstance(raw, _LenientOutput) else None
+
+
+def writes_to_file() -> bool:
+    """Returns whether standard output is a regular file, whose text can't reach the terminal."""
+    try:
+        return stat.S_ISREG(os.fstat(sys.stdout.fileno()).st_mode)
+    except (AttributeError, OSError):
+        return False

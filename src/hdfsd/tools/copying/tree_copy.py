@@ -12,19 +12,19 @@ import threading
 from collections.abc import Callable, Container, Iterator
 from contextlib import AbstractContextManager, closing, contextmanager, suppress
 from dataclasses import dataclass
+from functools import partial
 from itertools import islice
 from typing import Any, Self
 
 from hdfsd.base.errors import IOFault
 from hdfsd.client.fs.filesystem_types import FileStatus
-from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.client.fs.runners import BatchingRunner
-from hdfsd.client.idle_streams import IdleStreams
 from hdfsd.tools.copying.attributes import Attributes
 from hdfsd.tools.copying.file_copy import FileCopier
 from hdfsd.tools.copying.handles import StrayKeys
 from hdfsd.tools.copying.places import Clients, Place
 from hdfsd.tools.copying.rules import Rules
+from hdfsd.tools.copying.shared_clients import SharedClients
 from hdfsd.tools.copying.tally import MKDIR, Tally, Unreadable, reading
 
 LISTED_MAX = 10_000
@@ -70,7 +70,9 @@ class TreeCopy:
         predecessors, and leaves those of other jobs alone."""
         self.rules, self.tally, self.job = rules, tally, job
         self._clients, self._prefix = clients, temporary_prefix(job)
-        self._shared = SharedClients(clients.filesystems, rules.workers)
+        # While one half of the workers waits for the NameNode, the other can move data.
+        new_runner = partial(BatchingRunner, max(1, rules.workers // 2))
+        self._shared = SharedClients(clients.filesystems, rules.workers, new_runner)
         self._files: queue.Queue[Entry | None] = queue.Queue()
         self._room = threading.Semaphore(rules.workers * 4)
         self._workers: list[threading.Thread] = []
@@ -275,41 +277,3 @@ def _require_same_kind(entry: Entry) -> None:
     if entry.present is not None and entry.present.is_directory != entry.status.is_directory:
         theirs, ours = ("dir", "file") if entry.present.is_directory else ("file", "dir")
         raise IOFault(f"Can't replace {entry.target}. Target is {theirs}, Source is {ours}")
-
-
-# --- the clients ---
-#
-# Lets the workers of a copy share one client for each cluster.
-#
-# Their calls then reach the NameNode in batches. A batch costs the NameNode and its journal little
-# more than a single call, which matters for small files. Reads also reuse their connections.
-
-
-class SharedClients:
-    def __init__(self, model: FileSystems, workers: int) -> None:
-        """The clients get the configuration of `model`."""
-        self._conf, self._settings = model.conf, model.settings
-        # While one half of the workers waits for the NameNode, the other can move data.
-        self._batch_size = max(1, workers // 2)
-        self._made: dict[str, HdfsFileSystem] = {}
-        self._idle = IdleStreams(2 * workers)
-        self._making = threading.Lock()
-
-    def for_worker(self) -> FileSystems:
-        """Returns the file systems of one worker, who must close them."""
-        return FileSystems(self._conf, self._client_of)
-
-    def _client_of(self, authority: str) -> HdfsFileSystem:
-        with self._making:
-            if authority not in self._made:
-                runner = BatchingRunner(self._batch_size)
-                made = HdfsFileSystem(self._conf, self._settings, authority, runner=runner)
-                made.datanodes.idle = self._idle
-                self._made[authority] = made
-            return self._made[authority]
-
-    def close(self) -> None:
-        self._idle.close()
-        with self._making:
-            for client in self._made.values():
-                client.close()

@@ -9,13 +9,14 @@ import pytest
 
 from hdfsd.base.config.configuration import Configuration
 from hdfsd.cli.dfs.copy import Cp, Get
-from hdfsd.cli.dfs.copy_base import THREADS, WAITING_MAX
 from hdfsd.cli.dfs.file_copy import Attribute
 from hdfsd.cli.dfs.shell import main
-from hdfsd.client.fs.filesystems import FileSystems
+from hdfsd.tools.console.paths_and_commands import AHEAD_MAX
+from hdfsd.tools.console.workers import THREADS, Workers
 
 Capture = pytest.CaptureFixture[str]
 FILES = 40
+LOCAL = Configuration.parse([], {"fs.defaultFS": "file:///"})
 
 
 @pytest.fixture
@@ -72,10 +73,8 @@ def test_directories_keep_their_times(home: Path) -> None:
 
 
 def test_the_attributes_to_keep() -> None:
-    filesystems = FileSystems(Configuration.parse([], {"fs.defaultFS": "file:///"}))
-
     def kept(*words: str) -> set[Attribute]:
-        command = Cp("cp", filesystems)
+        command = Cp("cp", Workers(LOCAL))
         assert command.options(words) == ["a"]
         return set(command.copying.kept)
 
@@ -87,17 +86,15 @@ def test_the_attributes_to_keep() -> None:
 
 
 def test_thread_options(capsys: Capture) -> None:
-    filesystems = FileSystems(Configuration.parse([], {"fs.defaultFS": "file:///"}))
-
-    def counts(*words: str) -> tuple[int | None, int]:
-        command = Get("get", filesystems)
+    def counts(*words: str) -> tuple[int, int]:
+        command = Get("get", Workers(LOCAL))
         command.options(words)
-        return command.thread_count, command.waiting_max
+        return command.workers.count, command.ahead_max - command.workers.count
 
     assert THREADS > 1
-    assert counts("a", "b") == (None, WAITING_MAX)
+    assert counts("a", "b") == (THREADS, AHEAD_MAX)
     assert counts("-t", "4", "-q", "9", "a", "b") == (4, 9)
-    assert counts("-t", "0", "-q", "0", "a", "b") == (1, WAITING_MAX)
+    assert counts("-t", "0", "-q", "0", "a", "b") == (1, AHEAD_MAX)
     assert main(["-get", "-t", "many", "a", "b"]) == 255
     assert main(["-cp", "-pz", "a", "b"]) == 255
     found = capsys.readouterr().err.splitlines()
@@ -137,3 +134,12 @@ def test_an_unreadable_source_spares_the_target_of_a_direct_copy(home: Path) -> 
     os.utime(home / "tree/0/00", (1, 1))
     assert main(["-cp", "-f", "-d", "tree/0/00", "tree/0/03"]) == 1
     assert (home / "tree/0/03").read_text() == "3"
+
+
+@pytest.mark.parametrize("sources", [["tree/0"], ["tree/0/00._COPYING_", "tree/0/00"]])
+def test_a_name_may_be_the_temporary_name_of_another_file(home: Path, sources: list[str]) -> None:
+    (home / "tree/0/00._COPYING_").write_text("other")
+    for name, threads in (("serial", "1"), ("parallel", "8")):
+        (home / name).mkdir()
+        assert main(["-cp", "-t", threads, *sources, name]) == 0
+    assert tree(home / "parallel") == tree(home / "serial")

@@ -11,6 +11,7 @@ from hdfsd.base.errors import HdfsdError, IOFault
 from hdfsd.cli.dfs.trash import Expunge, move_to_trash
 from hdfsd.client.fs.filesystems import FileSystems, LocalFileSystem
 from hdfsd.tools.console.paths_and_commands import Item
+from hdfsd.tools.console.workers import Workers
 
 
 class WithTrash(LocalFileSystem):
@@ -66,11 +67,11 @@ def test_what_lies_in_the_trash_is_deleted(filesystem: WithTrash, tmp_path: Path
 
 def test_expunge(filesystem: WithTrash, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(FileSystems, "of", lambda self, text: filesystem)
-    filesystems = FileSystems(Configuration.parse([], {"fs.trash.interval": "10"}))
+    workers = Workers(Configuration.parse([], {"fs.trash.interval": "10"}))
     trash = tmp_path / "home/.Trash"
 
     def expunge(*words: str) -> list[str]:
-        assert Expunge("expunge", filesystems).run(words) == 0
+        assert Expunge("expunge", workers).run(words) == 0
         return sorted(path.name for path in trash.glob("*"))
 
     assert expunge() == [], "nobody threw anything away"
@@ -96,7 +97,7 @@ def test_expunge_names_what_is_no_checkpoint(
     (trash / "notes").mkdir(parents=True)
     for cleans in ("false", "true"):
         conf = Configuration.parse([], {"fs.trash.clean.trashroot.enable": cleans})
-        assert Expunge("expunge", FileSystems(conf)).run(["-immediate", "-fs", "hdfs://ns/"]) == 0
+        assert Expunge("expunge", Workers(conf)).run(["-immediate", "-fs", "hdfs://ns/"]) == 0
         assert (trash / "notes").exists() is (cleans == "false")
     assert asked == ["hdfs://ns/"] * 2
     told = [line.partition(" WARN ")[2] for line in capsys.readouterr().err.splitlines()]

@@ -15,10 +15,12 @@ from hdfsd.client.fs.filesystems import FileSystems, HdfsFileSystem
 from hdfsd.protocol.wire.messages import Message, client_namenode
 from hdfsd.protocol.wire.messages import hdfs as hdfs_messages
 from hdfsd.tools.console.paths_and_commands import (
+    Item,
     Options,
     PathError,
     absolute,
     expand,
+    independent_groups,
     item_at,
     message_of,
     not_found,
@@ -160,7 +162,6 @@ def test_children_and_parents(filesystems: FileSystems, tmp_path: Path) -> None:
     (child,) = directory.children()
     assert child.text == f"{tmp_path}/d/f"
     assert child.need().length == 5
-    assert child.sibling(".x").text == f"{tmp_path}/d/f.x"
     missing = item_at(filesystems, f"{tmp_path}/none/x", local=True)
     assert not missing.parent_exists()
     assert directory.parent_exists()
@@ -171,3 +172,19 @@ def test_children_and_parents(filesystems: FileSystems, tmp_path: Path) -> None:
 def test_an_empty_path_is_refused(filesystems: FileSystems) -> None:
     with pytest.raises(UsageError, match="empty string"):
         expand(filesystems, "")
+
+
+@pytest.mark.parametrize(
+    "groups",
+    [
+        "/a /ab /b/c /b/d",
+        "/a /b | /a /c",
+        "/a/b/c /x | /a | /a/d /a/e",
+        "/a | / | /b",
+        "/a | /.reserved/raw/b | /c",
+    ],
+)
+def test_related_arguments_are_in_different_groups(filesystems: FileSystems, groups: str) -> None:
+    items = [Item(filesystems.local(), one, one, None) for one in groups.replace("|", "").split()]
+    found = independent_groups(items, lambda item: [item.path])
+    assert " | ".join(" ".join(item.path for item in group) for group in found) == groups

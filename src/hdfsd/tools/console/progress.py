@@ -1,4 +1,4 @@
-"""Adapter. Shows the progress of a long copy in one line, if standard error is a terminal."""
+"""Adapter. Shows the progress of a long command in one line, if standard error is a terminal."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ if TYPE_CHECKING:
     from rich.live import Live
 
 FIRST_S = 2.0
-"""The time after which a copy first shows its progress."""
+"""The time after which a command first shows its progress."""
 INTERVAL_S = 0.5
 
 
-class CopyProgress:
+class Progress:
     """The progress line of one command. Several threads may use it."""
 
     def __init__(self, clock_s: Callable[[], float] = time.monotonic) -> None:
@@ -27,22 +27,21 @@ class CopyProgress:
         self._next_s = self._start_s + FIRST_S
         self._files = self._bytes = 0
         self._line: Live | None = None
-        self._enabled = sys.stderr.isatty()
+        self.is_enabled = sys.stderr.isatty()
         self._lock = threading.Lock()
 
     def counted(self, chunks: Iterator[bytes]) -> Iterator[bytes]:
-        """Yields the chunks and counts their bytes, and counts one file at their end."""
+        """Yields the chunks and counts their bytes."""
         for chunk in chunks:
-            self._add(0, len(chunk))
+            self.add(0, len(chunk))
             yield chunk
-        self._add(1, 0)
 
-    def _add(self, files: int, size: int) -> None:
+    def add(self, files: int, size: int) -> None:
         with self._lock:
             self._files += files
             self._bytes += size
             now_s = self._clock_s()
-            if self._enabled and now_s >= self._next_s:
+            if self.is_enabled and now_s >= self._next_s:
                 self._next_s = now_s + INTERVAL_S
                 self._line = self._line or _started_line()
                 text = progress_text(self._files, self._bytes, now_s - self._start_s)
@@ -57,7 +56,7 @@ class CopyProgress:
 
 
 def _started_line() -> Live:
-    # Most copies end before they show a line, and loading rich would delay their start.
+    # Most commands end before they show a line, and loading rich would delay their start.
     from rich.console import Console
     from rich.live import Live
 
@@ -77,4 +76,4 @@ def _started_line() -> Live:
 def progress_text(files: int, size: int, seconds: float) -> str:
     """Formats the progress, such as `1,204 files, 3.5 G, 120.4 M/s`."""
     rate = int(size / seconds) if seconds > 0 else 0
-    return f"{files:,} files, {human_size(size)}, {human_size(rate)}/s"
+    return f"{files:,} files" + (f", {human_size(size)}, {human_size(rate)}/s" if size else "")

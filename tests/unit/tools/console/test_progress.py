@@ -1,4 +1,4 @@
-"""The line about a long copy."""
+"""The line about a long command."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from hdfsd.cli.dfs.copy_progress import CopyProgress, progress_text
+from hdfsd.tools.console.progress import Progress, progress_text
 
 ERASE = "\x1b[2K"
 
@@ -18,10 +18,12 @@ def test_a_terminal_shows_long_copies(
     monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
     monkeypatch.setenv("TERM", "xterm")
     times = iter([0.0, 1.0, 2.0, 2.1, 2.2, 4.0, 4.1])
-    progress = CopyProgress(lambda: next(times))
+    progress = Progress(lambda: next(times))
     assert list(progress.counted(iter([bytes(1024)]))) == [bytes(1024)]
+    progress.add(1, 0)
     assert capsys.readouterr().err.endswith("1 files, 1 K, 512/s")
     assert list(progress.counted(iter([b"", b""]))) == [b"", b""]
+    progress.add(1, 0)
     assert capsys.readouterr().err.endswith(f"{ERASE}2 files, 1 K, 256/s")
     progress.clear()
     assert capsys.readouterr().err.endswith(ERASE)
@@ -35,7 +37,7 @@ def test_a_pipe_gets_nothing(capsys: pytest.CaptureFixture[str]) -> None:
         while True:
             yield (now := now + 100)
 
-    progress = CopyProgress(clock().__next__)
+    progress = Progress(clock().__next__)
     list(progress.counted(iter([b"x"])))
     progress.clear()
     assert capsys.readouterr().err == ""
@@ -43,4 +45,4 @@ def test_a_pipe_gets_nothing(capsys: pytest.CaptureFixture[str]) -> None:
 
 def test_the_text() -> None:
     assert progress_text(1204, 7 << 29, 30) == "1,204 files, 3.5 G, 119.5 M/s"
-    assert progress_text(0, 0, 0) == "0 files, 0, 0/s"
+    assert progress_text(0, 0, 0) == "0 files"
