@@ -91,9 +91,7 @@ class Rm(Command):
     def options(self, words: Sequence[str]) -> list[str]:
         self.chosen = self.parse(words)
         self.with_directories = "r" in self.chosen or "R" in self.chosen
-        # Moves to the trash create shared directories and print, and -safely asks questions.
-        self.is_plain = "skipTrash" in self.chosen and "safely" not in self.chosen
-        self.progress.is_enabled &= self.is_plain
+        self.progress.is_enabled = False  # The line would cover the question of -safely.
         return self.chosen.arguments
 
     def expand_argument(self, argument: str) -> list[Item]:
@@ -106,14 +104,8 @@ class Rm(Command):
         if "f" not in self.chosen:
             super().process_missing(item)
 
-    def has_request(self, item: Item) -> bool:
-        return self.is_plain
-
     def process(self, item: Item) -> None:
-        if self.answer(item):
-            print(f"Deleted {item.text}")
-
-    def request(self, item: Item) -> bool:
+        """Deletes only in the item's turn, so that Ctrl-C leaves all later paths alone."""
         if item.is_directory and not self.with_directories:
             raise PathError(item.text, "Is a directory")
         inside_mount = False
@@ -121,13 +113,13 @@ class Rm(Command):
             item.filesystem.refuse_mount_point(item.path, "delete")
             inside_mount = self.filesystems.conf.get_bool(INSIDE_MOUNT_KEY)
         if "skipTrash" not in self.chosen and move_to_trash(item, inside_mount=inside_mount):
-            return False
+            return
         if "safely" in self.chosen and not self._is_confirmed(item):
             print("Delete aborted at user request.\n", file=sys.stderr)
-            return False
+            return
         if not item.filesystem.delete(item.path, self.with_directories):
             raise PathError(item.text)
-        return True
+        print(f"Deleted {item.text}")
 
     def _is_confirmed(self, item: Item) -> bool:
         """Asks before many files are deleted."""

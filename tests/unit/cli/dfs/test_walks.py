@@ -93,7 +93,6 @@ def run(line: str) -> int:
         ("-stat /t/*/*/*", "getListing", "/t/a/x /t/b/y"),
         ("-stat /t/a /t/b /t/a/x", "getFileInfo", "/t/a /t/b /t/a/x"),
         ("-touch /t/a /t/b", "setTimes", "/t/a /t/b"),
-        ("-rm -r -skipTrash /t/a /t/b", "delete", "/t/a /t/b"),
     ],
 )
 def test_calls_overlap(namenode: NameNode, line: str, method: str, paths: str) -> None:
@@ -107,6 +106,19 @@ def test_calls_overlap(namenode: NameNode, line: str, method: str, paths: str) -
     namenode.before = meet
     assert run(line) == 0
     assert len(met) == meeting.parties
+
+
+def test_an_interrupted_deletion_leaves_the_later_paths(namenode: NameNode) -> None:
+    namenode.add("/t/a", "/t/b", "/t/c")
+
+    def interrupt(method: str, path: str) -> None:
+        if (method, path) == ("delete", "/t/b"):
+            raise KeyboardInterrupt
+
+    namenode.before = interrupt
+    with pytest.raises(KeyboardInterrupt):
+        run("-rm -skipTrash /t/*")
+    assert namenode.paths("delete") == ["/t/a", "/t/b"]
 
 
 def test_output_and_errors_keep_their_order(
