@@ -49,7 +49,7 @@ OTHER_WAYS = {
 }
 """The row and the title for each other method that does a row's work. Such a way takes turns like a
 further client. The mean and the targets leave it out, because it is not the plain way."""
-MEAN_MIN, ROW_MIN = 1.2, 0.8
+MEAN_MIN, ROW_MIN = 1.5, 1.0
 JVM_WARMUP_TURNS = 16
 Rates = Mapping[str, Sequence[float]]
 """The rate of each client in each round."""

@@ -197,8 +197,11 @@ def test_each_generated_part_of_the_pages_has_exactly_one_writer(tmp_path: Path)
         pages.update(Path(shutil.copy(page, tmp_path)), dict.fromkeys(names, "table"))
 
 
+@pytest.mark.soak
 def test_all_tables_come_from_one_processor_and_those_of_the_daemons_from_one_commit() -> None:
-    """The clients for Python all use one cluster, so their table can be measured again alone."""
+    """This must hold for a release. Between releases, single tables are measured again.
+
+    The clients for Python all use one cluster, so their table may have its own commit."""
     text = " ".join((pages.BENCHMARKS.read_text() + pages.SCALE.read_text()).split())
     facts = re.compile(r"Measured on \S+ on (.*?\))(?::| with).*?\b([0-9a-f]{7})")
     found = facts.findall(text)
