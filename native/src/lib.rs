@@ -65,11 +65,8 @@ fn _native(module: &Bound<PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(datanode::replica_lists::list_replicas, module)?)?;
     module.add_function(wrap_pyfunction!(datanode::replica_lists::encode_report, module)?)?;
     module.add_class::<datanode::relay::Relay>()?;
-    module.add_function(wrap_pyfunction!(datanode::change_reports::encode_changes, module)?)?;
     module.add_class::<datanode::write_requests::NewBlock>()?;
     module.add_class::<datanode::token_checks::TokenChecks>()?;
-    module.add_function(wrap_pyfunction!(datanode::replica_writes::create_replica, module)?)?;
-    module.add_function(wrap_pyfunction!(datanode::replica_writes::rename_replica, module)?)?;
     module.add_class::<datanode::read_runs::ReadGrants>()?;
     module.add_class::<datanode::read_runs::ReadRuns>()?;
     module.add_function(wrap_pyfunction!(datanode::replica_reads::open_replica, module)?)?;

@@ -56,9 +56,9 @@ WITHOUT_CHECKS = {
     # These modules hold containers, codecs of single values, threads and system calls.
     *("batch", "column", "crash_marks", "helpers", "input", "lib", "messages", "names"),
     *("objects", "outcome", "output", "system_calls", "datanode/mod", "rpc/mod"),
-    *("datanode/gathering", "datanode/replica_writes", "datanode/stream", "datanode/turnstile"),
+    *("datanode/gathering", "datanode/stream", "datanode/turnstile"),
     # These modules convert data that has been accepted.
-    *("file_infos", "image", "datanode/change_reports", "datanode/read_packets", "rpc/audit"),
+    *("file_infos", "image", "datanode/read_packets", "rpc/audit"),
     # These modules move calls and replies, which `requests` and `private_frames` check.
     *("rpc/run", "rpc/sending", "rpc/socket_jobs", "rpc/sockets"),
 }

@@ -1,6 +1,5 @@
 //! Transfers and reports the replicas of a DataNode. Read `relay` first.
 
-pub mod change_reports;
 pub mod gathering;
 pub mod packet_writer;
 pub mod pipeline_reply;
@@ -9,7 +8,6 @@ pub mod read_runs;
 pub mod relay;
 pub mod replica_lists;
 pub mod replica_reads;
-pub mod replica_writes;
 pub mod stream;
 pub mod token_checks;
 pub mod turnstile;

@@ -146,11 +146,6 @@ class ReplicaFiles:
     @classmethod
     def create(cls, path: str, meta_path: str, checksum: ChunkChecksum) -> ReplicaFiles:
         """Creates both files, empty but for the header of the meta file. Raises OSError."""
-        header = checksum.meta_header()
-        if native.AVAILABLE and (
-            made := native.extension.create_replica((path, meta_path), header)
-        ):
-            return cls(*made, checksum, path)
         flags = os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC
         data = os.open(path, flags, 0o644)
         try:
@@ -160,7 +155,7 @@ class ReplicaFiles:
             raise
         files = cls(data, meta, checksum, path)
         try:
-            os.pwrite(meta, header, 0)
+            os.pwrite(meta, checksum.meta_header(), 0)
         except OSError:
             files.close()
             raise

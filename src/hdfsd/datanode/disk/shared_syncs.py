@@ -42,10 +42,6 @@ class DirectorySyncs:
         self._sync_one(directory)
         self._sync_parents(directory)
 
-    def is_durable(self, directory: str) -> bool:
-        """Returns whether the directory itself is known to survive a power failure."""
-        return os.path.normpath(directory) in self._durable
-
     def make(self, directory: str, top: str) -> None:
         """Makes sure that a directory exists durably. It creates only directories below `top`.
 

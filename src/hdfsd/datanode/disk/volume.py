@@ -14,7 +14,6 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 
-from hdfsd.base import native
 from hdfsd.base.config.replicas.space import NO_RESERVE, Reserve
 from hdfsd.base.errors import CorruptData, StorageError
 from hdfsd.base.ids import DATANODE_LAYOUT_VERSION, BlockId, NamespaceInfo
@@ -402,11 +401,7 @@ class Volume:
         old_paths, new_paths = self.paths_of(old), self.paths_of(new)
         with self.reporting_errors(old.block_id):
             if new.state is ReplicaState.FINALIZED:
-                target = new_paths[0].rpartition("/")[0]
-                is_ordinary = native.AVAILABLE and not data_first and self._syncs.is_durable(target)
-                if is_ordinary and native.extension.rename_replica(old_paths, new_paths):
-                    return
-                self._make_subdirs(target)
+                self._make_subdirs(new_paths[0].rpartition("/")[0])
             # The meta file goes first: a finalized block file without one
             # would not count as a replica.
             renames = list(zip(old_paths, new_paths, strict=True))

@@ -152,7 +152,6 @@ class Actor:
         self._clock = clock
         self._dice = dice
         self._pending = PendingChanges()
-        self._reports: messages.IncrementalReports | None = None
         self._schedule = ReportSchedule(
             settings.heartbeat_interval_ms, settings.block_report_interval_ms
         )
@@ -464,13 +463,9 @@ class Actor:
         count = self._sizes.reported_changes
         for _ in range(0, len(self._pending.changes), count):
             changes, types = self._pending.take(count), self._dataset.storage_types()
-            reports = self._reports
-            if reports is None or reports.registered is not registered or reports.types != types:
-                self._reports = reports = messages.IncrementalReports(
-                    registered, self._pool_id(), types
-                )
+            request = messages.incremental_report(registered, self._pool_id(), changes, types)
             try:
-                await self._send("blockReceivedAndDeleted", reports.encode(changes))
+                await self._call("blockReceivedAndDeleted", request)
             except HdfsdError:
                 self._pending.put_back(changes)
                 if any(change.moved_from for change in changes):
@@ -623,12 +618,8 @@ class Actor:
         await self._call("commitBlockSynchronization", request)
 
     async def _call(self, method: str, request: Message) -> Any:
-        return await self._send(method, request.SerializeToString())
-
-    async def _send(self, method: str, request: bytes) -> Any:
         answer: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
         with self._activity.timed(CALLS.get(method, "OtherCalls")):
-            self._client.send_now(
-                method, request, deadline_ms=self._settings.rpc_timeout_ms, waiter=answer
-            )
+            payload, deadline_ms = request.SerializeToString(), self._settings.rpc_timeout_ms
+            self._client.send_now(method, payload, deadline_ms=deadline_ms, waiter=answer)
             return await answer

@@ -12,7 +12,6 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
 from hdfsd import HADOOP_VERSION
-from hdfsd.base import native
 from hdfsd.base.config.web_addresses import TlsAddress
 from hdfsd.base.errors import StorageError
 from hdfsd.base.ids import (
@@ -199,25 +198,6 @@ def incremental_report(
         if change.delete_hint:
             line.deleteHint = change.delete_hint
     return request
-
-
-class IncrementalReports:
-    """An encoder of `incremental_report` for one registration and one set of storages."""
-
-    def __init__(
-        self, registered: datanode.DatanodeRegistrationProto, pool_id: str, types: dict[str, str]
-    ) -> None:
-        self.registered, self._pool_id, self.types = registered, pool_id, types
-        self._head = incremental_report(registered, pool_id, [], types).SerializeToString()
-        self._storages = {
-            one: storage_message(one, kind).SerializeToString() for one, kind in types.items()
-        }
-
-    def encode(self, changes: Sequence[BlockChange]) -> bytes:
-        if native.AVAILABLE and (parts := native.extension.encode_changes(changes, self._storages)):
-            return self._head + parts
-        request = incremental_report(self.registered, self._pool_id, changes, self.types)
-        return request.SerializeToString()
 
 
 def storage_report(
