@@ -1,6 +1,6 @@
 # Alert rules for Prometheus. docs/operators/monitoring.md explains what to do about each.
-# Jobs are hdfsd-namenode, hdfsd-journalnode, hdfsd-datanode, hdfsd-zkfc, hdfsd-kms, hdfsd-httpfs and
-# hdfsd-mirror. The label `cluster` is needed only if one Prometheus watches several nameservices.
+# Jobs are hdfsd-namenode, hdfsd-journalnode, hdfsd-datanode, hdfsd-zkfc, hdfsd-kms, hdfsd-httpfs,
+# hdfsd-s3 and hdfsd-mirror. The label `cluster` is needed only if one Prometheus watches several nameservices.
 groups:
   - name: hdfsd-availability
     rules:
@@ -235,6 +235,13 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "A disk of {{ $labels.instance }} does not answer."}
+      - alert: HdfsdS3Failing
+        expr: >
+          sum by (cluster, instance)
+          (rate(hdfsd_s3_failures_total{code=~"InternalError|ServiceUnavailable"}[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "The S3 gateway {{ $labels.instance }} keeps failing requests; its log says why."}
       - alert: HdfsdMirrorLags
         expr: hdfsd_mirror_lag_seconds > 300
         for: 5m

@@ -151,6 +151,9 @@ def _parsers() -> tuple[argparse.ArgumentParser, ...]:
         "--kms", action="store_true", default=None, help="add a key server for encryption zones"
     )
     up.add_argument(
+        "--s3", action="store_true", default=None, help="add a gateway for S3's clients"
+    )
+    up.add_argument(
         "--foreground", action="store_true", help="print the logs, and stop on Ctrl-C or SIGTERM"
     )
     up.add_argument(
@@ -192,7 +195,7 @@ def _parsers() -> tuple[argparse.ArgumentParser, ...]:
 
 def _up(options: argparse.Namespace) -> int:
     names: tuple[str, ...] = ("namenodes", "journalnodes", "datanodes", "volumes", "zookeeper")
-    names += ("bind", "advertise", "standard_ports", "secure", "protection", "kms", "racks")
+    names += ("bind", "advertise", "standard_ports", "secure", "protection", "kms", "s3", "racks")
     names += ("erasure_coding", "nameservices", "name")
     requested = {
         name: getattr(options, name) for name in names if getattr(options, name) is not None

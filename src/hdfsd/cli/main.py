@@ -40,6 +40,7 @@ COMMANDS: dict[str, tuple[str, str]] = {
         "hdfsd.daemons.gateways.httpfs",
         "serve files over HTTP to clients that can't reach the DataNodes",
     ),
+    "s3": ("hdfsd.daemons.gateways.s3", "serve files to clients of S3; manage their keys"),
     "kms": ("hdfsd.daemons.gateways.kms", "run a key management server for encryption zones"),
     "tickler": ("hdfsd.daemons.tickler", "reset connections when the NameNodes' address moves"),
     "init": (
@@ -128,6 +129,8 @@ COMMANDS: dict[str, tuple[str, str]] = {
     "cluster": ("hdfsd.cli.cluster", "start and stop an HA cluster on this machine"),
 }
 """The module whose `main(arguments)` runs each command, and the command's description."""
+S3_KEYS = "s3 keys"
+"""The one tool that is named after a daemon."""
 GARBAGE_MIN = 100_000
 """The number of new objects after which a short command first collects garbage."""
 FULL = (ENOSPC, EDQUOT)
@@ -142,7 +145,7 @@ time."""
 CLUSTER_TOOLS = frozenset(
     (
         *("haadmin", "dfsadmin", "fsck", "groups", "storagepolicies", "cacheadmin"),
-        *("lsSnapshottableDir", "lsSnapshot", "snapshotDiff", "crypto", "ec"),
+        *("lsSnapshottableDir", "lsSnapshot", "snapshotDiff", "crypto", "ec", S3_KEYS),
     )
 )
 """The commands that work only with a cluster, and that say so if no configuration names one."""
@@ -168,6 +171,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if command not in COMMANDS:
         print(f"hdfsd: {command}: unknown command\n{_advice_for_unknown(command)}", file=sys.stderr)
         return 1
+    if command == "s3" and "keys" in words:
+        command = S3_KEYS
     if command in DAEMONS and HELP.intersection(words):
         print(import_module(COMMANDS[command][0]).USAGE)
         return 0
@@ -272,7 +277,7 @@ def _end(code: int) -> NoReturn:
 def run(command: str, arguments: Sequence[str]) -> int:
     """Runs one command by name. An error that the user can correct becomes one line and exit code
     1."""
-    module_name = COMMANDS[command][0]
+    module_name = "hdfsd.cli.admin.s3_keys" if command == S3_KEYS else COMMANDS[command][0]
     try:
         module = import_module(module_name)
     except ModuleNotFoundError as error:
@@ -294,7 +299,7 @@ def run(command: str, arguments: Sequence[str]) -> int:
         sys.stdout.flush()
         if code == 0:
             _report_lost_output(command)
-        elif command not in ("dfs", "fs"):
+        elif command not in ("dfs", "fs", S3_KEYS):
             _suggest_subcommand(command, arguments)
         return code
     except InvariantBroken:

@@ -19,7 +19,7 @@ GROUPS = {
     "Find faults": "doctor fsck daemonlog jmxget debug oiv oev",
     "Manage storage": "usage balancer diskbalancer storagepolicies mover sps ec cacheadmin",
     "Manage users and secrets": "groups kerbname fetchdt credential key crypto",
-    "Run a daemon": "namenode datanode journalnode zkfc secondarynamenode httpfs kms tickler",
+    "Run a daemon": "namenode datanode journalnode zkfc secondarynamenode httpfs s3 kms tickler",
     "Other commands": "getconf envvars classpath completion version",
 }
 _MEANT = {

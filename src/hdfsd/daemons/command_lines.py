@@ -105,6 +105,7 @@ SYNTAXES: Mapping[str, Syntax] = {
     "zkfc": ZKFC,
     "secondarynamenode": SECONDARY,
     "httpfs": SITE,
+    "s3": SITE,
     "kms": SITE,
     "tickler": SITE,
 }

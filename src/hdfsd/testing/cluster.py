@@ -65,6 +65,7 @@ class Cluster:
         secure: bool = False,
         protection: str | None = None,
         kms: bool = False,
+        s3: bool = False,
         erasure_coding: str | None = None,
         options: Sequence[str] = (),
     ) -> None:
@@ -80,8 +81,8 @@ class Cluster:
         `settings` are keys of the site files. `faults` allows the faults that act inside of the
         daemons. A given `directory` is kept, and the default one is deleted by `close`. `timeout`
         limits each wait, in seconds. `secure` gives the cluster a Kerberos realm of its own, and
-        `protection` chooses a level other than privacy. `kms` adds a key server. `options` are
-        further options of `hdfsd cluster up`.
+        `protection` chooses a level other than privacy. `kms` adds a key server, and `s3` an S3
+        gateway. `options` are further options of `hdfsd cluster up`.
         """
         keys = {**CLIENT_SETTINGS, **(settings or {})}
         self._options = [
@@ -99,6 +100,7 @@ class Cluster:
             *(["--secure"] if secure else []),
             *([f"--protection={protection}"] if protection else []),
             *(["--kms"] if kms else []),
+            *(["--s3"] if s3 else []),
             *options,
         ]
         self._directory = None if directory is None else Path(os.path.abspath(directory))

@@ -41,7 +41,7 @@ class Daemon:
         self.id: str = planned.id
         """The daemon's name, such as `nn1`, `dn2`, `jn3` or `zkfc1`."""
         self.role: str = planned.role
-        """One of `namenode`, `datanode`, `journalnode`, `zkfc`, `kdc` and `kms`."""
+        """One of `namenode`, `datanode`, `journalnode`, `zkfc`, `kdc`, `kms` and `s3`."""
         self.nameservice: str | None = control.plan.find(self.id).nameservice
         """The nameservice of a NameNode or a controller."""
         self.dirs: tuple[Path, ...] = tuple(map(Path, planned.dirs))
@@ -60,7 +60,8 @@ class Daemon:
     def http_url(self) -> str:
         """The URL of the daemon's web pages, without a path."""
         plan = self._control.record().plan
-        has_tls = plan.options.secure if self.role == "kms" else plan.http_policy == "HTTPS_ONLY"
+        is_gateway = self.role in ("kms", "s3")
+        has_tls = plan.options.secure if is_gateway else plan.http_policy == "HTTPS_ONLY"
         scheme = "https" if has_tls else "http"
         return f"{scheme}://{self._control.address(self.id, 'http')}"
 

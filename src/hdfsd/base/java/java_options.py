@@ -16,7 +16,10 @@ PROTECTIONS = ("zookeeper.", "java.security.", "javax.", "jdk.tls.", "https.", "
 JVM_VARIABLES = ("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS")
 """The variables that the JVM reads itself. Hadoop's scripts pass the others on as arguments."""
 DAEMONS = frozenset(
-    ("namenode", "journalnode", "datanode", "zkfc", "secondarynamenode", "httpfs", "kms", "tickler")
+    (
+        *("namenode", "journalnode", "datanode", "zkfc", "secondarynamenode"),
+        *("httpfs", "s3", "kms", "tickler"),
+    )
 )
 MOVING_TOOLS = frozenset(("balancer", "mover", "sps"))
 """The tools that may run for days, also in the background."""

@@ -14,7 +14,7 @@ from functools import partial
 from typing import Any, TypeVar
 
 from hdfsd.base.config.settings.client import ClientSettings
-from hdfsd.base.errors import RemoteFault, RetryStartFile
+from hdfsd.base.errors import FileNotFound, RemoteFault, RetryStartFile
 from hdfsd.base.ids import Address
 from hdfsd.base.tokens import Token
 from hdfsd.client.block_writer import WritableFile
@@ -41,10 +41,11 @@ from hdfsd.client.file_reader import (
 from hdfsd.client.file_writer import FileWriter
 from hdfsd.client.gateway.async_writer import AsyncWriter
 from hdfsd.client.gateway.piece_reader import pieces_from
+from hdfsd.client.idle_streams import IdleStreams
 from hdfsd.client.namenode_files import NameNodeFiles
 from hdfsd.client.namenodes.proxy import NameNodeProxy
 from hdfsd.client.new_file import FLAGS, NewFile
-from hdfsd.client.replacement import Replacement
+from hdfsd.client.replacement import Replacement, give_access
 from hdfsd.client.silence.lost_datanodes import LostDataNodes
 from hdfsd.client.striped.group_reader import StripedFile
 from hdfsd.protocol.wire.messages import Message, client_namenode, hdfs
@@ -59,6 +60,25 @@ class ReadableFile:
     """The number of bytes in `pieces`."""
     pieces: AsyncGenerator[bytes]
     """The data, which the caller must close. It raises IOFault if no DataNode delivers a block."""
+
+
+@dataclass(frozen=True, slots=True)
+class Content:
+    """The bytes of a file as it was located, of which one range can be read."""
+
+    length: int
+    _source: Callable[[int, int], Iterator[bytes]]
+    _threads: Executor
+
+    def pieces(self, start: int, end: int) -> AsyncGenerator[bytes]:
+        return pieces_from(self._threads, self._source(start, end))
+
+    async def read(self, start: int, end: int) -> bytes:
+        """Reads a short range with a single change of threads."""
+        if start == end:
+            return b""
+        loop = asyncio.get_running_loop()
+        return await loop.run_in_executor(self._threads, b"".join, self._source(start, end))
 
 
 class UserFiles:
@@ -76,6 +96,7 @@ class UserFiles:
         lost: LostDataNodes | None = None,
     ) -> None:
         self._namenode = namenode
+        self.call = namenode.call
         self._call_datanode = call_datanode
         self._settings = settings
         self._threads = threads
@@ -99,6 +120,11 @@ class UserFiles:
             on_close()
         await self._namenode.close()
 
+    def reuse_connections(self, count_max: int) -> IdleStreams:
+        """Keeps connections to DataNodes for later reads. The caller must sweep and close them."""
+        self._datanodes.idle = IdleStreams(count_max)
+        return self._datanodes.idle
+
     # -- calls from transfer threads
 
     def _call(self, method: str, request: Message) -> Any:
@@ -118,22 +144,28 @@ class UserFiles:
         """Opens a part of a file, up to its end if `length` is None. Includes what the writer of an
         open file has flushed. Raises HdfsdError."""
         located = await self._located(path, offset, ALL if length is None else max(1, length))
+        content = await self.content(path, located)
+        if offset > content.length:
+            raise RemoteFault.of("java.io.EOFException", "Cannot seek after EOF")
+        end = content.length if length is None else min(content.length, offset + length)
+        return ReadableFile(end - offset, content.pieces(offset, end))
+
+    async def content(self, path: str, located: hdfs.LocatedBlocksProto) -> Content:
+        """Opens a file whose blocks are located. Raises HdfsdError."""
         read: Callable[[int, int], Iterator[bytes]]
         if located.HasField("ecPolicy"):
             size = located.fileLength
             read = partial(StripedFile(path, located).read, self._call, self._datanodes)
         else:
-            blocks = await self._in_thread(lambda: self._readable_blocks(path, located))
+            find = partial(self._readable_blocks, path, located)
+            makes_calls = located.HasField("lastBlock") and not located.isLastBlockComplete
+            blocks = await self._in_thread(find) if makes_calls else find()
             size = max((b.offset + b.b.numBytes for b in blocks), default=located.fileLength)
             read = partial(self._read, path, blocks)
-        if offset > size:
-            raise RemoteFault.of("java.io.EOFException", "Cannot seek after EOF")
-        end = size if length is None else min(size, offset + length)
-        source = read(offset, end)
-        if located.HasField("fileEncryptionInfo"):
-            cipher = await self._ciphers.of(located.fileEncryptionInfo)
-            source = cipher.decrypted(source, offset)
-        return ReadableFile(end - offset, pieces_from(self._threads, source))
+        if not located.HasField("fileEncryptionInfo"):
+            return Content(size, read, self._threads)
+        cipher = await self._ciphers.of(located.fileEncryptionInfo)
+        return Content(size, lambda at, end: cipher.decrypted(read(at, end), at), self._threads)
 
     def _readable_blocks(
         self, path: str, located: hdfs.LocatedBlocksProto
@@ -186,6 +218,17 @@ class UserFiles:
                 break
         file = _writable(path, created.fs, new)
         return self._writer_of(file, created), file.file_id
+
+    async def copy_access(self, old: str, new: str) -> None:
+        """Gives a file the access of the one that it will replace. Raises HdfsdError."""
+
+        def copy() -> None:
+            files = NameNodeFiles(self._call)
+            if (wanted := files.entry(old)) is None or (present := files.entry(new)) is None:
+                raise FileNotFound(f"{old} or its replacement has been removed")
+            give_access(files, new, wanted.access, present.access)
+
+        await self._in_thread(copy)
 
     async def append(self, path: str) -> AsyncWriter:
         """Opens a file for append and returns its writer. Raises HdfsdError."""

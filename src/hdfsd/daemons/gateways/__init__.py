@@ -1,2 +1,2 @@
-"""Adapter. Wires together the two daemons that speak only HTTP: HttpFS and the KMS. Read `httpfs`
+"""Adapter. Wires together the daemons that speak only HTTP: HttpFS, S3 and the KMS. Read `httpfs`
 first."""

@@ -5,22 +5,15 @@ from __future__ import annotations
 import logging
 import os
 from collections.abc import Sequence
-from dataclasses import replace
 
-from hdfsd.base import uris
 from hdfsd.base.config.checks.review import Daemon
 from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.config.http.httpfs import HttpFsSettings, check_namenode
 from hdfsd.base.config.http.web import CrossOriginSettings
 from hdfsd.base.config.http.web_logins import works_without_kerberos
-from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.base.config.settings.shared_logins import OF_HTTPFS
 from hdfsd.base.config.web_addresses import TlsAddress, WebServer, url_of
-from hdfsd.base.errors import ConfigError
 from hdfsd.client.gateway.user_connections import UserConnections
-from hdfsd.client.gateway.user_files import UserFiles
-from hdfsd.client.gateway.user_sessions import UserSessions
-from hdfsd.client.namenodes.proxy import NameNodeProxy, namenodes_behind, proxy_of
 from hdfsd.daemons.command_lines import SITE
 from hdfsd.daemons.gateways.httpfs_configuration import (
     SECRET_BYTES,
@@ -29,6 +22,7 @@ from hdfsd.daemons.gateways.httpfs_configuration import (
     httpfs_configuration,
     security_of,
 )
+from hdfsd.daemons.gateways.served_cluster import Cluster
 from hdfsd.daemons.gateways.shared_logins import Logins
 from hdfsd.daemons.ignored_words import ignore_words
 from hdfsd.daemons.real_ports import RealPorts, ports_with_conf_page
@@ -49,7 +43,6 @@ from hdfsd.io.security.group_mapping import cached_groups
 from hdfsd.io.security.login import service_login
 from hdfsd.io.site import impersonation_rules, look_up_hosts
 from hdfsd.protocol.rpc.access.impersonation import Impersonation
-from hdfsd.protocol.rpc.connection import Caller
 from hdfsd.protocol.security.proxy_users import HTTPFS_PREFIX
 from hdfsd.protocol.security.signed_cookie import CookieSigner
 from hdfsd.protocol.security.tokens.delegation import TokenLifetimes
@@ -60,47 +53,6 @@ log = logging.getLogger(__name__)
 USAGE = f"""\
 Usage: hdfsd httpfs {SITE}
 Runs HttpFS: WebHDFS at one address, for clients that can't reach the DataNodes."""
-
-
-class Cluster:
-    """The NameNodes behind fs.defaultFS, as this gateway calls them for its users."""
-
-    def __init__(self, conf: Configuration, ports: RealPorts) -> None:
-        """Finds the NameNodes in the configuration. Raises ConfigError."""
-        self.settings = ClientSettings.from_configuration(conf)
-        found = uris.default_filesystem(self.settings.default_fs)
-        if found.scheme != "hdfs":
-            raise ConfigError(
-                f"fs.defaultFS={self.settings.default_fs} ({conf.place('fs.defaultFS')}): write the"
-                " hdfs:// URI of the cluster that the gateway serves"
-            )
-        self._addresses, provider = namenodes_behind(found.authority, conf, self.settings)
-        # Clients of HTTP can't call msync, so the gateway does unless the site has set a period.
-        self._provider = replace(provider, auto_msync_ms=max(provider.auto_msync_ms, 0))
-        self._ports = ports
-        self._user = ports.user
-        self._sessions = UserSessions(
-            self.settings, network=ports.network, dice=ports.dice, http=ports.http_client
-        )
-
-    def connect(self, user: str) -> NameNodeProxy:
-        """Returns a proxy that makes a user's calls to the NameNodes."""
-        return proxy_of(
-            self.settings,
-            self._addresses,
-            network=self._ports.network,
-            dice=self._ports.dice,
-            user=user,
-            real_user=self._real_user(user),
-            provider=self._provider,
-        )
-
-    def files(self, user: str) -> UserFiles:
-        """Opens a session that reads and writes files for a user."""
-        return self._sessions.open(Caller(user, self._real_user(user), ""), self._addresses)
-
-    def _real_user(self, user: str) -> str | None:
-        return None if user == self._user else self._user
 
 
 def _impersonation(own: Configuration) -> Impersonation:
@@ -132,7 +84,7 @@ async def serve(
 async def _serve(
     settings: HttpFsSettings, found: HttpFsConfiguration, ports: RealPorts, logins: Logins
 ) -> None:
-    cluster = Cluster(found.cluster, ports)
+    cluster = Cluster(found.cluster, ports, ports.user)
     groups = cached_groups(found.own)
 
     async def is_administrator(user: str) -> bool:

@@ -206,11 +206,13 @@ async def _send(sending: _Sending, answer: HttpResponse) -> web.StreamResponse:
     reason = answer.reason and "".join(one if one.isprintable() else "?" for one in answer.reason)
     response = _Answer(status=answer.status, reason=reason, headers=dict(answer.headers))
     response.given = frozenset(name.lower() for name in answer.headers)
-    if request.body_exists or not isinstance(body, bytes):
-        # Close the connection: the request's body may be left unread, and a streamed response may
-        # end early.
-        response.force_close()
-    elif answer.headers.get("Connection") == "close":
+    wish = response.headers.pop("Connection", None)
+    if wish == "keep-alive":
+        stays_open = request.content.at_eof()
+    else:
+        # The request's body may be left unread, and a streamed response may end early.
+        stays_open = wish is None and not request.body_exists and isinstance(body, bytes)
+    if not stays_open:
         response.force_close()
     if not isinstance(body, StreamBody):
         response.content_length = body.size if isinstance(body, FileBody) else len(body)

@@ -20,7 +20,12 @@ from hdfsd.base.ids import Address
 from hdfsd.io.site import SITE_FILES, current_user
 from hdfsd.io.site_variables import site_variables
 from hdfsd.testing.injection.records import CLIENT_SETTINGS
-from hdfsd.testing.minicluster.credentials import create_keys, namenode_login, realm_of
+from hdfsd.testing.minicluster.credentials import (
+    client_variables,
+    create_keys,
+    namenode_login,
+    realm_of,
+)
 from hdfsd.testing.minicluster.guard import GuardedLauncher
 from hdfsd.testing.minicluster.hardware import layout_named
 from hdfsd.testing.minicluster.layout import ClusterDaemon, ClusterPlan
@@ -124,6 +129,8 @@ def _await_readiness(plan: ClusterPlan, launcher: GuardedLauncher) -> str | None
         asyncio.run(create_homes(plan, USERS))
     if policy is not None and missing is None:
         asyncio.run(set_erasure_coding(plan, "/", layout_named(policy)))
+    if plan.options.s3 and missing is None:
+        client_variables(plan, None, os.environ)  # This creates the superuser's key.
     return missing
 
 
@@ -183,6 +190,10 @@ def _prepare_directory(directory: str) -> int:
 
 def _write_files(record: ClusterRecord, configured: ClusterPlan) -> None:
     directory = record.plan.directory
+    if configured.options.s3:
+        from hdfsd.daemons.gateways.s3 import require_libraries  # It takes long to import.
+
+        require_libraries()
     for name in PACKAGES if configured.options.secure else ():
         program(name)
     try:

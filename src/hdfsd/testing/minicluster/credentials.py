@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import os
 import secrets
 import shutil
 import ssl
+import subprocess
+import sys
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
+from urllib.parse import quote
 
 from hdfsd.base.config.protection.security import Role, SecuritySettings
-from hdfsd.base.errors import ConfigError
+from hdfsd.base.errors import ConfigError, HdfsdError
 from hdfsd.io.security.login import RealLogin
-from hdfsd.io.site import read_configuration
+from hdfsd.io.site import current_user, read_configuration
 from hdfsd.testing.minicluster import secure_site
 from hdfsd.testing.minicluster.layout import ClusterPlan
 from hdfsd.testing.minicluster.realm import Realm
@@ -32,6 +36,10 @@ OTHER_IDENTITIES = (
     *("KRB5KEYTAB", "KRB5PRINCIPAL"),
 )
 """The variables that would take precedence over a user's ticket."""
+OTHER_S3_IDENTITIES = ("AWS_SESSION_TOKEN", "AWS_PROFILE", "AWS_ENDPOINT_URL_S3")
+S3_KEYS = "s3-keys"
+S3_REGION = "us-east-2"
+"""Any region works, but for the oldest ones boto3 would presign URLs with version 2."""
 
 
 def realm_of(plan: ClusterPlan) -> Realm:
@@ -85,7 +93,44 @@ def client_variables(
     plan: ClusterPlan, user: str | None, environment: Mapping[str, str]
 ) -> dict[str, str | None]:
     """Returns the changes to an environment with which clients use the cluster; None removes a
-    variable. The default user of a secure cluster is its superuser. Raises ConfigError."""
+    variable. The default user of a secure cluster is its superuser. Raises HdfsdError."""
+    changes = _hadoop_variables(plan, user, environment)
+    if plan.options.s3:
+        default = SUPERUSER if plan.options.secure else current_user()
+        changes |= _s3_variables(plan, user or default, default)
+    return changes
+
+
+def _s3_variables(plan: ClusterPlan, user: str, superuser: str) -> dict[str, str | None]:
+    """Returns the variables for S3's clients. A user's key is created at the first call."""
+    stored = Path(plan.directory, S3_KEYS, quote(user, safe=""))
+    if not stored.exists():
+        changed = os.environ | _hadoop_variables(plan, superuser, os.environ)
+        command = [sys.executable, "-P", "-m", "hdfsd", "s3", "keys", "create", "--superuser"]
+        environment = {name: value for name, value in changed.items() if value is not None}
+        done = subprocess.run(
+            [*command, "--", user], env=environment, capture_output=True, text=True, check=False
+        )
+        if done.returncode:
+            raise HdfsdError(f"{user} gets no key for S3: {done.stderr.strip()}")
+        stored.parent.mkdir(0o700, exist_ok=True)
+        (unfinished := stored.with_name(f".{secrets.token_hex(8)}")).write_text(done.stdout)
+        unfinished.replace(stored)
+    scheme = "https" if plan.options.secure else "http"
+    changes: dict[str, str | None] = {
+        "AWS_ENDPOINT_URL": f"{scheme}://{plan.find('s3').address('data')}",
+        **dict(line.split("=") for line in stored.read_text().split()),
+        **dict.fromkeys(("AWS_REGION", "AWS_DEFAULT_REGION"), S3_REGION),
+        **{name: None for name in OTHER_S3_IDENTITIES if name in os.environ},
+    }
+    if plan.options.secure:
+        return changes | {"AWS_CA_BUNDLE": str(realm_of(plan).directory / CA_BUNDLE)}
+    return changes | {"AWS_ALLOW_HTTP": "true"}  # Polars and delta-rs would insist on TLS.
+
+
+def _hadoop_variables(
+    plan: ClusterPlan, user: str | None, environment: Mapping[str, str]
+) -> dict[str, str | None]:
     changes: dict[str, str | None] = {"HADOOP_CONF_DIR": plan.conf_dir}
     if not plan.options.secure:
         return changes | ({"HADOOP_USER_NAME": user} if user else {})

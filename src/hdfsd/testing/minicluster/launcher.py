@@ -53,6 +53,7 @@ MODULES = MappingProxyType(
         "zkfc": "hdfsd.daemons.failover",
         "datanode": "hdfsd.daemons.datanode",
         "kms": "hdfsd.daemons.gateways.kms",
+        "s3": "hdfsd.daemons.gateways.s3",
     }
 )
 """The module whose main(arguments) runs the daemon of each role."""

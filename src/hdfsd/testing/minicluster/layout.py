@@ -34,6 +34,7 @@ LATER_PORT_NAMES: Mapping[str, Sequence[str]] = {
     "zkfc": ("http",),
     "kdc": ("rpc",),
     "kms": ("http",),
+    "s3": ("http", "data"),
 }
 """The ports that were added to each role later. All ports of PORT_NAMES are numbered first, daemon
 by daemon, and then these. So a cluster keeps its addresses when a daemon gets another port."""
@@ -61,6 +62,7 @@ class ClusterOptions:
     protection: str | None = None
     """The levels for calls and block transfers of a secure cluster, separated by commas."""
     kms: bool = False
+    s3: bool = False
     racks: str | None = None
     """The number of racks, or the rack of each DataNode, separated by commas."""
     storage_types: tuple[str, ...] = ()
@@ -93,6 +95,8 @@ class ClusterOptions:
                 f"-D {JOURNAL_KEY}: each nameservice needs a journal of its own: write"
                 f" {JOURNAL_KEY}.ns1 and so on"
             )
+        if self.nameservices > 1 and self.s3:
+            raise ConfigError("--s3: a gateway serves one nameservice, so leave out --nameservices")
         if self.namenodes < 2:
             raise ConfigError(f"--namenodes {self.namenodes}: an HA cluster has 2 or more")
         if self.journalnodes < 1 or self.journalnodes % 2 == 0:
@@ -149,7 +153,7 @@ class ClusterDaemon:
     @property
     def last_port(self) -> int:
         """The port that the daemon opens last."""
-        return self.ports["rpc" if "rpc" in self.ports else "http"]
+        return next(self.ports[name] for name in ("rpc", "data", "http") if name in self.ports)
 
     def address(self, name: str) -> Address | None:
         """Returns the address for `rpc`, `http` or `data`; None if the daemon does not have it."""
@@ -250,6 +254,7 @@ class ClusterPlan:
             "secure": options.secure,
             "protection": options.protection,
             "kms": options.kms,
+            "s3": options.s3,
             "racks": options.racks,
             "storage_types": list(options.storage_types),
             "host": self.host,
@@ -280,6 +285,7 @@ class ClusterPlan:
             secure=found.get("secure", False),
             protection=found.get("protection"),
             kms=found.get("kms", False),
+            s3=found.get("s3", False),
             racks=found.get("racks"),
             storage_types=tuple(found.get("storage_types", ())),
         )
@@ -299,6 +305,8 @@ def ids(options: ClusterOptions) -> Iterator[tuple[str, str]]:
         yield "kdc", "kdc"
     if options.kms:
         yield "kms", "kms"
+    if options.s3:
+        yield "s3", "s3"
 
 
 def port_names(options: ClusterOptions) -> list[tuple[str, str]]:
@@ -316,7 +324,7 @@ def standard_ports(options: ClusterOptions) -> list[int]:
     """Returns the ports for --standard-ports, in the order of `port_names`. Raises ConfigError."""
     roles = {daemon_id: role for role, daemon_id in ids(options)}
     ports = [
-        standard_port(roles[daemon_id], int(re.sub(r"\D", "", daemon_id) or 1), name)
+        standard_port(roles[daemon_id], int(re.sub(r"^s3|\D", "", daemon_id) or 1), name)
         for daemon_id, name in port_names(options)
     ]
     if len(set(ports)) < len(ports):
@@ -365,6 +373,6 @@ def _with_ports(
 
 
 def _dirs(own: str, role: str, volumes: int) -> tuple[str, ...]:
-    if role in ("zkfc", "kdc"):
+    if role in ("zkfc", "kdc", "s3"):
         return ()
     return tuple(f"{own}/volume{n}" for n in range(1, volumes + 1)) if volumes > 1 else (own,)

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from hdfsd.testing.minicluster.layout import ClusterDaemon, ClusterPlan
 
-STOP_ORDER = (("zkfc",), ("datanode", "namenode"), ("journalnode", "kms", "kdc"))
+STOP_ORDER = (("s3", "zkfc"), ("datanode", "namenode"), ("journalnode", "kms", "kdc"))
 """The order in which the roles stop: controllers first, so that there is no failover, and journals
 last, so that writers can close."""
 FORMAT, FORMAT_ELECTION, BOOTSTRAP = "format", "formatZK", "bootstrap"
@@ -62,4 +62,4 @@ def start_steps(
         yield Start((namenode, controller))
     # DataNodes start last, so that they do not delay the standbys, and find them when they
     # register.
-    yield Start(plan.of_role("datanode"))
+    yield Start((*plan.of_role("datanode"), *plan.of_role("s3")))

@@ -34,7 +34,10 @@ from hdfsd.testing.minicluster.reservations import PortReservations
 from hdfsd.testing.minicluster.secure_site import check_directory
 
 CHANGEABLE = frozenset(
-    ("overrides", "bind", "advertise", "standard_ports", "secure", "protection", "kms", "racks")
+    (
+        *("overrides", "bind", "advertise", "standard_ports", "secure", "protection"),
+        *("kms", "s3", "racks"),
+    )
 ) | {"erasure_coding"}
 """The options that may change between starts. The numbers of daemons may not."""
 

@@ -46,6 +46,7 @@ def principals(plan: ClusterPlan) -> list[str]:
     """Returns all principals of the cluster, without the realm."""
     return [
         *(f"{service}/{SERVICE_HOST}" for service in SERVICES),
+        *(f"s3/{SERVICE_HOST}" for _ in plan.of_role("s3")),
         *(f"HTTP/{host}" for host in host_names(plan)),
         *USERS,
     ]
@@ -119,6 +120,16 @@ def kms_keys(plan: ClusterPlan) -> dict[str, str]:
         "hadoop.kms.authentication.kerberos.keytab": _keytab(plan, "HTTP"),
         "hadoop.kms.authentication.kerberos.name.rules": NAME_RULES,
         "hadoop.kms.ssl.enabled": "true",
+    }
+
+
+def s3_keys(plan: ClusterPlan) -> dict[str, str]:
+    if not plan.options.secure:
+        return {}
+    return {
+        "hdfsd.s3.kerberos.principal": _principal("s3"),
+        "hdfsd.s3.keytab.file": _keytab(plan, "s3"),
+        "hdfsd.s3.ssl.enabled": "true",
     }
 
 

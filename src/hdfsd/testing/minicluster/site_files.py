@@ -101,6 +101,8 @@ def core_site(plan: ClusterPlan) -> dict[str, str]:
         name = f"-{plan.options.advertise}" if plan.options.advertise else ""
         values["ha.zookeeper.quorum"] = plan.options.zookeeper
         values["ha.zookeeper.parent-znode"] = f"/hdfsd-{min(_all_ports(plan))}{name}"
+    if plan.options.s3:
+        values |= _overridden(plan, {f"hadoop.proxyuser.s3.{k}": "*" for k in ("hosts", "users")})
     return values | _overridden(plan, _security_keys(plan) | secure_site.core_paths(plan))
 
 
@@ -127,7 +129,8 @@ def _security_keys(plan: ClusterPlan) -> dict[str, str]:
 def _kms_files(plan: ClusterPlan, kms: ClusterDaemon, user: str) -> dict[str, dict[str, str]]:
     """Returns the files of a KMS at which everybody may use every key. DataNodes and gateways act
     for their callers there; without Kerberos, they run as `user`."""
-    proxies = (secure_site.SUPERUSER, "httpfs") if plan.options.secure else filter(None, [user])
+    own = (secure_site.SUPERUSER, "httpfs") if plan.options.secure else filter(None, [user])
+    proxies = (*own, *(daemon.id for daemon in plan.of_role("s3")))
     values = {
         "hadoop.kms.http.host": plan.options.bind,
         "hadoop.kms.http.port": str(kms.last_port),
@@ -232,6 +235,12 @@ def own_site(plan: ClusterPlan, daemon: ClusterDaemon) -> dict[str, str]:
             }
         case "kms":
             return {}
+        case "s3":
+            return {
+                "hdfsd.s3.address": str(listening.address("data")),
+                "hdfsd.s3.http-address": str(listening.address("http")),
+                **secure_site.s3_keys(plan),
+            }
         case _:
             return {
                 "dfs.ha.namenode.id": daemon.id.replace("zkfc", "nn"),

@@ -108,6 +108,8 @@ class SitePlan:
     conf_dir: str = CONF_DIR
     storage: str = STORAGE
     program: str = PROGRAM
+    s3: bool = False
+    """Whether the NameNodes' hosts run S3 gateways."""
     settings: Mapping[str, str] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
@@ -158,8 +160,14 @@ def settings_of(plan: SitePlan) -> dict[str, str]:
         **({} if EXCLUDE_KEY in plan.settings else {"hdfsd.hosts.exclude.optional": "true"}),
         "hdfsd.service.user": plan.user,
         **settings_with(differences_of_init(len(placement.datanodes))),
+        **(_s3_rules(plan) if plan.s3 else {}),
         **plan.settings,
     }
+
+
+def _s3_rules(plan: SitePlan) -> dict[str, str]:
+    prefix = f"hadoop.proxyuser.{plan.settings.get('hdfsd.s3.user', 's3')}"
+    return {f"{prefix}.hosts": ",".join(plan.placement.namenodes), f"{prefix}.users": "*"}
 
 
 def site_files(plan: SitePlan) -> dict[str, str]:
@@ -252,6 +260,7 @@ def commands_of(plan: SitePlan, *, has_units: bool) -> Iterator[Commands]:
     namenodes, datanodes = set(placement.namenodes), set(placement.datanodes)
     for host in placement.hosts:
         roles = [NAMENODE, ZKFC] * (host in namenodes) + [DATANODE] * (host in datanodes)
+        roles += ["s3"] * (plan.s3 and host in namenodes)
         if roles:
             groups.setdefault(" ".join(f"hdfsd@{role}" for role in roles), []).append(host)
     for units, hosts in groups.items():

@@ -67,6 +67,7 @@ class Daemon(StrEnum):
     FAILOVER = "zkfc"
     SECONDARY = "secondarynamenode"
     HTTPFS = "httpfs"
+    S3 = "s3"
     KMS = "kms"
 
 

@@ -93,8 +93,9 @@ _SIGNS_OF_TLS = (
     (Use.SERVER, _OF_HDFS, "dfs.http.policy", "https"),
     (Use.SERVER | Use.HTTPS, f"{_OF_HDFS}|zkfc", "dfs.http.policy", "https_only"),
     (Use.SERVER, "httpfs", "httpfs.ssl.enabled", "true"),
+    (Use.SERVER, "s3", "hdfsd.s3.ssl.enabled", "true"),
     (Use.SERVER, "kms", "hadoop.kms.ssl.enabled", "true"),
-    (Use.HTTPS, "namenode|datanode|httpfs", "hadoop.security.key.provider.path", "://https"),
+    (Use.HTTPS, "namenode|datanode|httpfs|s3", "hadoop.security.key.provider.path", "://https"),
     (Use.LDAP, ".*", ".*ldap.(url|providerurl)", "ldaps:"),
     (Use.LDAP, ".*", ".*ldap.(ssl|enablestarttls)", "true"),
 )

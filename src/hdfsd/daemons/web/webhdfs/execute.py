@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator
 from itertools import count
 from typing import Any, cast
 
@@ -62,6 +62,11 @@ async def carried_out(wanted: Understood, call: Call, page: List | None = None) 
         return HttpResponse(307, {"Content-Type": STREAM, "Location": reply.url, **reply.headers})
     body = reply if isinstance(reply, bytes) else webhdfs_json.encoded(reply)
     return HttpResponse(200, JSON, body)
+
+
+async def result_of(steps: Generator[Rpc, Any, str], call: Call) -> str:
+    """Makes the calls of steps that find a text, such as a path. Raises RemoteFault."""
+    return cast(str, (await _Run(cast(Steps, steps), call, listing_by(call)).next())[1])
 
 
 def refusal(error: RemoteFault) -> HttpResponse:

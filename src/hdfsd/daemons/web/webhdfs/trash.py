@@ -23,17 +23,22 @@ Roots: TypeAlias = Generator[Rpc, Any, list[str]]
 
 
 def _root(asked: Asked) -> Steps:
+    return {"Path": (yield from trash_root(asked.path, asked.user, asked.homes))}
+
+
+def trash_root(path: str, user: str, homes: str) -> Generator[Rpc, Any, str]:
+    """Returns the trash to which a user's deletion of a path goes."""
     snapshottable = yield from _snapshottable_roots()
     own = [
-        posixpath.join(path, TRASH, asked.user)
-        for path in snapshottable
-        if posixpath.commonpath((path, asked.path)) == path
+        posixpath.join(root, TRASH, user)
+        for root in snapshottable
+        if posixpath.commonpath((root, path)) == root
     ]
-    parent = posixpath.dirname(asked.path)
+    parent = posixpath.dirname(path)
     response = yield Rpc("getEZForPath", encryption.GetEZForPathRequestProto(src=parent))
     if response.HasField("zone"):
-        own.append(posixpath.join(response.zone.path, TRASH, asked.user))
-    return {"Path": max(own, key=len, default=f"{asked.homes}/{asked.user}/{TRASH}")}
+        own.append(posixpath.join(response.zone.path, TRASH, user))
+    return max(own, key=len, default=f"{homes}/{user}/{TRASH}")
 
 
 def _snapshottable_roots() -> Roots:

@@ -101,6 +101,7 @@ def _parser() -> argparse.ArgumentParser:
         metavar="IP",
         help="a free address in the NameNodes' subnet, which keepalived gives to the active one",
     )
+    add("--s3", action="store_true", help="run an S3 gateway beside each NameNode")
     for option, metavar, default, meaning in (
         ("--name", "NAME", site_plan.NAME, "the nameservice"),
         ("--user", "USER", site_plan.USER, "the user of the daemons"),
@@ -152,6 +153,7 @@ def _plan(options: argparse.Namespace) -> SitePlan:
         conf_dir=os.path.normpath(options.conf_dir),
         storage=os.path.normpath(options.storage),
         program=options.program,
+        s3=options.s3,
         settings=keepalived.with_address(settings),
     )
 

@@ -74,7 +74,7 @@ It also says how long a lost machine would stop clients, which is no finding.
 {DOCTOR.help_table()}
 It changes nothing. Exit codes: 0 nothing found, 1 warnings or advice only, 2 something critical,
 3 nothing found, but daemons refused to answer; the configuration can't be read; or wrong use."""
-UNASKED_DAEMONS = ("kms", "httpfs", "tickler", "balancer", "sps", "mirror", "mount")
+UNASKED_DAEMONS = ("kms", "httpfs", "s3", "tickler", "balancer", "sps", "mirror", "mount")
 """The commands whose release the doctor can't learn over the network."""
 
 

@@ -315,6 +315,20 @@ def trash_differs(cluster: Cluster) -> Iterator[Finding]:
                 )
 
 
+def s3_gateway_refused(cluster: Cluster) -> Iterator[Finding]:
+    """Reports a site that has settings for an S3 gateway, but would refuse its calls."""
+    conf = cluster.conf
+    rule = f"hadoop.proxyuser.{conf.get('hdfsd.s3.user')}"
+    if not any(key.startswith(("hdfsd.s3.", f"{rule}.")) for key, _ in conf.set_keys()):
+        return
+    has_users = conf.get(f"{rule}.users") or conf.get(f"{rule}.groups")
+    if not (has_users and conf.get(f"{rule}.hosts")):
+        remedy = f"set {rule}.hosts and {rule}.users on the NameNodes"
+        yield warning("S3 gateway", "it may not act for the users of its keys", remedy)
+    if not conf.get_bool(key := "dfs.namenode.xattrs.enabled"):
+        yield warning("S3 gateway", "it can't store the ETags of objects", f"set {key}=true")
+
+
 RULES = (
     namenode_missing,
     two_writers,
@@ -327,6 +341,7 @@ RULES = (
     clients_find_no_namenode,
     single_name_directory,
     trash_differs,
+    s3_gateway_refused,
     dangerous_value,
     accepted_risk,
     setting_without_effect,

@@ -96,6 +96,7 @@ CASES: Mapping[str, Case] = {
         running(settings(fs__trash__interval="60"), settings()),
         "fs.trash.interval is 60 on nn1, 0 on nn2",
     ),
+    "s3-gateway-refused": (healthy(settings(hdfsd__s3__root="/s3")), "may not act for the users"),
     "dangerous-value": (healthy(settings(dfs__replication="1")), "a single copy"),
     "accepted-risk": (
         healthy(

@@ -1,0 +1,1 @@
+"""Driver. The S3 gateway, an ordinary client of HDFS. Read `gateway` first, and then `staging`."""
