@@ -1,5 +1,5 @@
 # The first target that runs creates .venv from requirements.lock.
-# To use another interpreter: make PYTHON=python3.12 ...; another environment: make VENV=/path ...
+# To use another interpreter: make PYTHON=python3.15 ...; another environment: make VENV=/path ...
 # tests/gate.mk has the jobs of the gate, tests/release.mk the parts of the release check, and
 # tests/programs.mk installs the programs of other projects that tests need.
 
@@ -12,6 +12,10 @@ INTO ?= $(HOME)/hdfsd-env
 DIST ?= dist
 SITE ?= build/site
 HERE := $(dir $(firstword $(MAKEFILE_LIST)))
+
+# The scripts need-* install there what the machine lacks.
+TOOLS := $(or $(XDG_DATA_HOME),$(HOME)/.local/share)/hdfsd/tools
+export PATH := $(TOOLS)/rust/bin:$(PATH)
 
 # Without compiled modules each of the many processes that tests start would compile the package.
 unexport PYTHONDONTWRITEBYTECODE
@@ -45,7 +49,7 @@ include $(HERE)tests/programs.mk
 # Installation
 
 install:
-	@scripts/need-rust --for-users || \
+	@scripts/need-rust >/dev/null || \
 	  { echo "Without a compiler, 'pip install .' gives a slower hdfsd." >&2; exit 1; }
 	@echo "Building hdfsd and its native extension. This takes a few minutes."
 	@scripts/make-venv '$(INTO)' --install
@@ -56,7 +60,7 @@ demo: $(VENV)/.runtime
 
 setup: $(READY)
 
-BUILT_FROM := requirements.lock pyproject.toml src/hdfsd/__init__.py hatch_build.py $(shell find proto -name '*.proto')
+BUILT_FROM := .python-version requirements.lock pyproject.toml src/hdfsd/__init__.py hatch_build.py $(shell find proto -name '*.proto')
 RUST_SOURCES := $(wildcard native/Cargo.*) $(shell find native/src -name '*.rs')
 
 $(READY): $(BUILT_FROM) $(RUST_SOURCES)
@@ -79,7 +83,7 @@ $(MOUNT): requirements.lock | $(READY)
 lock: $(READY)
 	$(BIN)/python -m pip install -q --disable-pip-version-check uv
 	$(BIN)/uv pip compile pyproject.toml --group dev --generate-hashes --no-emit-index-url \
-	  --universal --python-version 3.11 --custom-compile-command "make lock" -q -o requirements.lock
+	  --universal --python-version $$(cat .python-version) --custom-compile-command "make lock" -q -o requirements.lock
 
 clean:
 	rm -rf $(VENV) $(BENCH_VENV) $(HADOOP) .mypy_cache .pytest_cache .ruff_cache .hypothesis native/target
@@ -127,7 +131,7 @@ interop: interop-setup
 
 # One application runs at a time. APPS=tests/apps/test_flink.py chooses one.
 apps: $(READY) $(HADOOP)/lib/.complete $(APPLICATIONS)
-	scripts/need javac default-jdk-headless "the programs for the applications"
+	scripts/need $(JDK) "the programs for the applications"
 	scripts/need ss iproute2 "the list of listening sockets"
 	HDFSD_APPS=$(abspath $(HADOOP)/apps) $(PYTEST) -n 0 -m apps $(APPS)
 
@@ -150,7 +154,7 @@ deb:
 
 # The checksums leave out the files of other versions, which an earlier build may have left.
 dist: $(READY) $(WHEEL_TOOLS) deb
-	$(if $(WHEEL_TOOLS),PATH="$(CROSS)/bin:$$PATH";) for machine in x86_64 aarch64; do \
+	$(if $(WHEEL_TOOLS),PATH="$(CROSS)/bin:$(CROSS)/rust/bin:$$PATH";) for machine in x86_64 aarch64; do \
 	  HDFSD_PLATFORM=manylinux_2_17_$$machine $(BIN)/python -m hatchling build -t wheel -d $(DIST) || exit; \
 	done
 	$(BIN)/python -m hatchling build -t sdist -d $(DIST)
@@ -185,7 +189,7 @@ bench-dense: dense-packages
 
 dense-packages:
 	@scripts/need ip iproute2 bench-dense cc gcc bench-dense /sbin/mkfs.ext4 e2fsprogs bench-dense \
-	  jcmd default-jdk-headless bench-dense
+	  $(JDK) bench-dense
 
 bench:
 	@scripts/need /usr/lib/$$(uname -m)-linux-gnu/libisal.so.2 libisal2 "Hadoop's native coder"

@@ -73,7 +73,7 @@ def compile_extension(platform: str | None, version: str) -> pathlib.Path | None
         subprocess.run(command, cwd=ROOT / "native", env=environment, check=True)
         return (out / "release/libhdfsd_native.so").resolve(strict=True)
     except (OSError, subprocess.CalledProcessError) as error:
-        reason = f"The extension can't be built; it needs Rust 1.85 or newer: {error}"
+        reason = f"The extension can't be built; it needs Rust 1.100 or newer: {error}"
         if wanted == "1":
             raise SystemExit(reason) from error
         sys.stderr.write(f"{reason}\nhdfsd works without it, more slowly.\n")
@@ -90,7 +90,7 @@ def add_extension(build_data: dict, version: str, *, editable: bool) -> None:
             shutil.copy(library, ROOT / "src" / EXTENSION)
     elif library is not None:
         build_data["pure_python"] = False
-        build_data["tag"] = f"cp311-abi3-{platform or sysconfig.get_platform().replace('-', '_')}"
+        build_data["tag"] = f"cp314-abi3-{platform or sysconfig.get_platform().replace('-', '_')}"
         build_data["force_include"][str(library)] = EXTENSION
 
 

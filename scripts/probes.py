@@ -44,14 +44,9 @@ ARGUMENTS_MAX = 4
 @cache
 def tree_of(path: Path) -> ast.Module:
     """Returns the syntax tree of a file."""
-    # CPython 3.11 tracks the parser's depth for the whole process. If a finalizer formats a
-    # traceback meanwhile, parsing raises SystemError, so no finalizer may run here.
-    gc.disable()
-    try:
-        return ast.parse(path.read_text())
-    finally:
-        gc.freeze()  # The tree is cached, so examining it again and again would only take time.
-        gc.enable()
+    tree = ast.parse(path.read_text())
+    gc.freeze()  # The tree is cached, so examining it again and again would only take time.
+    return tree
 
 
 def modules(*packages: str) -> Iterator[Path]:

@@ -14,6 +14,14 @@ OTHER_JARS := $(HADOOP)/router/.complete $(HADOOP)/newest/.complete
 OLD_JARS := $(foreach version,2.7.7 2.10.2 3.1.4 3.3.6,$(HADOOP)/old/$(version)/.complete)
 JAVA8 := $(HADOOP)/java8/bin/java
 
+# Hadoop 3.4 and its applications fail from Java 23 on, so they get Debian's JDK, whatever the default.
+export JAVA_HOME := /usr/lib/jvm/default-java
+export PATH := $(JAVA_HOME)/bin:$(PATH):$(abspath $(HADOOP))/go/bin
+JDK := $(JAVA_HOME)/bin/javac default-jdk-headless
+# Debian's Go is too old to fetch the version that a go.mod names.
+NEED_GO = command -v go >/dev/null || scripts/from-conda-forge $(abspath $(HADOOP))/go go-nocgo
+export GOTOOLCHAIN := auto
+
 export HDFSD_HADOOP_LIB ?= $(abspath $(HADOOP)/lib)
 export HDFSD_KUBERNETES_BIN ?= $(abspath $(KUBERNETES)/bin)
 export HDFSD_RCLONE ?= $(abspath $(RCLONE))
@@ -53,7 +61,7 @@ interop-programs: $(HADOOP)/lib/.complete $(HADOOP)/bookkeeper/.complete $(HADOO
   $(PORCUPINE) $(HADOOP)/.junit $(firstword $(OLD_JARS)) $(JAVA8)
 
 interop-setup: $(READY) $(MOUNT) interop-programs $(HADOOP)/lib/classes.jsa $(LIBHADOOP)
-	@scripts/need java default-jre-headless "Apache Hadoop" ss iproute2 "tests of calls in flight" \
+	@scripts/need $(JDK) "Apache Hadoop" ss iproute2 "tests of calls in flight" \
 	  /usr/sbin/nft nftables "tests of published ports" socat socat "tests of published ports" \
 	  /usr/share/zookeeper/bin/zkServer.sh zookeeper "the test of a lost machine" \
 	  etcd etcd-server "the test of the address" /usr/sbin/keepalived keepalived "the test of the address" \
@@ -68,7 +76,7 @@ soak-setup: test-packages interop-setup $(OTHER_JARS) $(OLD_JARS)
 	  modprobe kmod "tests of NFS"
 
 $(HADOOP)/lib/.complete: tests/interop/pom.xml
-	scripts/need java default-jre-headless "Apache Hadoop"
+	scripts/need $(JDK) "Apache Hadoop"
 	scripts/need mvn maven "the download of Apache Hadoop's jars"
 	mvn -q -B -f tests/interop/pom.xml dependency:copy-dependencies \
 	  -DoutputDirectory=$(abspath $(HADOOP)/lib) -DexcludeArtifactIds=hadoop-kms,jul-to-slf4j
@@ -87,7 +95,7 @@ $(HADOOP)/lib/classes.jsa: $(READY) $(HADOOP)/lib/.complete
 	$(BIN)/python -m tests.interop.class_archive $(HADOOP)/lib
 
 $(HADOOP)/bookkeeper/.complete: tests/interop/bookkeeper-pom.xml
-	scripts/need java default-jre-headless "Apache BookKeeper"
+	scripts/need $(JDK) "Apache BookKeeper"
 	scripts/need mvn maven "the download of Apache BookKeeper's jars"
 	mvn -q -B -f tests/interop/bookkeeper-pom.xml dependency:copy-dependencies \
 	  -DoutputDirectory=$(abspath $(HADOOP)/bookkeeper)
@@ -95,13 +103,13 @@ $(HADOOP)/bookkeeper/.complete: tests/interop/bookkeeper-pom.xml
 
 # The tests find these directories beside that of Hadoop's jars.
 $(OTHER_JARS) $(HADOOP)/distcp/.complete: $(HADOOP)/%/.complete: tests/interop/%-pom.xml
-	scripts/need mvn maven "the download of Apache Hadoop's router and newest release"
+	scripts/need $(JDK) "Apache Hadoop" mvn maven "the download of Apache Hadoop's router and newest release"
 	rm -rf $(@D)
 	mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory=$(abspath $(@D))
 	@touch $@
 
 $(OLD_JARS): $(HADOOP)/old/%/.complete: tests/interop/old_versions/pom.xml
-	scripts/need mvn maven "the download of old releases of Apache Hadoop"
+	scripts/need $(JDK) "Apache Hadoop" mvn maven "the download of old releases of Apache Hadoop"
 	rm -rf $(@D)
 	mvn -q -B -f $< -Dhadoop.version=$* dependency:copy-dependencies -DoutputDirectory=$(abspath $(@D))
 	@touch $@
@@ -116,9 +124,9 @@ $(JAVA8):
 	fi
 
 $(HADOOP)/clients/.ready: scripts/make-clients $(wildcard tests/interop/clients/*)
-	scripts/need go golang-go "HDFS clients in Go"
-	scripts/need cargo cargo "the sources of libhdfs"
-	scripts/need javac default-jdk-headless "libhdfs"
+	$(NEED_GO)
+	scripts/need-rust
+	scripts/need $(JDK) "libhdfs"
 	scripts/need gcc gcc "libhdfs"
 	scripts/make-clients $(HADOOP)/clients
 	@touch $@
@@ -129,17 +137,17 @@ $(HADOOP)/.junit: junit/pom.xml | $(HADOOP)/lib/.complete
 	@touch $@
 
 $(PORCUPINE): $(wildcard tests/chaos/porcupine/*)
-	scripts/need go golang-go "Porcupine, which checks histories"
+	$(NEED_GO)
 	cd tests/chaos/porcupine && go build -mod=readonly -buildvcs=false -o $(abspath $@) .
 
 $(HADOOP)/apps/%/.complete: tests/apps/%/pom.xml
-	scripts/need mvn maven "the download of applications"
+	scripts/need $(JDK) "Apache Hadoop" mvn maven "the download of applications"
 	rm -rf $(@D)
 	mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory=$(abspath $(@D))
 	@touch $@
 
 $(HADOOP)/apps/pyspark/.complete: tests/apps/spark/requirements.txt
-	python3 -m venv --clear $(@D)
+	$$(scripts/need-python) -m venv --clear $(@D)
 	$(@D)/bin/pip install -q --disable-pip-version-check --require-hashes -r $<
 	@touch $@
 
@@ -162,8 +170,6 @@ $(ACTIONLINT):
 	micromamba create -q -y -p $(abspath $(HADOOP)/actionlint) --override-channels -c conda-forge actionlint
 
 $(CROSS)/bin/cargo-zigbuild:
-	@command -v micromamba >/dev/null || \
-	  { echo "The wheels need micromamba, or the tools in docs/contributors/native.md." >&2; exit 1; }
-	micromamba create -q -y --no-pyc -p $(CROSS) --override-channels -c conda-forge python pip \
-	  $(addsuffix =1.94,rust rust-std-x86_64-unknown-linux-gnu rust-std-aarch64-unknown-linux-gnu)
+	scripts/need-rust $(CROSS)/rust --target x86_64-unknown-linux-gnu,aarch64-unknown-linux-gnu
+	$$(scripts/need-python) -m venv $(CROSS)
 	$(CROSS)/bin/pip install -q --disable-pip-version-check cargo-zigbuild ziglang

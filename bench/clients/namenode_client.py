@@ -155,10 +155,7 @@ class Connection(asyncio.Protocol):
         waiting = asyncio.get_running_loop().create_future()
         self._pending[call_id] = waiting
         self._transport.write(self._requests.call(call_id, method, request.SerializeToString()))
-        # In Python 3.11, `wait_for` loses a cancellation that arrives together with the answer.
-        async with asyncio.timeout(seconds):
-            answer = await waiting
-        return answer.message(method)
+        return (await asyncio.wait_for(waiting, seconds)).message(method)
 
     def close(self) -> None:
         if self._transport is not None:

@@ -250,7 +250,7 @@ impl Names {
 
 /// Compares names by signed bytes, as Hadoop does (DFSUtilClient.compareBytes).
 pub fn name_order(one: &[u8], other: &[u8]) -> Ordering {
-    let words = one.chunks_exact(8).zip(other.chunks_exact(8));
+    let words = one.as_chunks::<8>().0.iter().zip(other.as_chunks::<8>().0);
     let equal = 8 * words.take_while(|(one, other)| one == other).count();
     let signed = |byte: &u8| *byte as i8;
     one[equal..].iter().map(signed).cmp(other[equal..].iter().map(signed))

@@ -66,11 +66,12 @@ unsafe fn interleaved_crc32cs(bytes: &[u8], size: usize) -> Vec<u8> {
     let mut crcs = vec![0; 16 * quarter];
     for first in 0..quarter {
         let chunks = [0, 1, 2, 3].map(|part| part * quarter + first);
-        let [a, b, c, d] = chunks.map(|chunk| bytes[chunk * size..][..size].chunks_exact(8));
+        let [a, b, c, d] =
+            chunks.map(|chunk| bytes[chunk * size..][..size].as_chunks::<8>().0.iter());
         let mut sums = [u64::from(u32::MAX); 4];
         for (((a, b), c), d) in a.zip(b).zip(c).zip(d) {
             for (sum, word) in sums.iter_mut().zip([a, b, c, d]) {
-                let word = u64::from_le_bytes(word.try_into().expect("a word has 8 bytes"));
+                let word = u64::from_le_bytes(*word);
                 *sum = std::arch::x86_64::_mm_crc32_u64(*sum, word);
             }
         }

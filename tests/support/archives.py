@@ -22,13 +22,7 @@ def attributes_of(path: Path) -> dict[str, str]:
 def unpack(archive: Path, target: Path) -> None:
     """The files belong to the current user, also if that is root."""
     with tarfile.open(archive) as packed:
-        if hasattr(tarfile, "data_filter"):
-            packed.extractall(target, filter="data")
-        else:
-            # Debian 12 has Python 3.11.2, and filters came with 3.11.4.
-            for one in packed.getmembers():
-                one.uid, one.gid, one.uname, one.gname = os.getuid(), os.getgid(), "", ""
-            packed.extractall(target)
+        packed.extractall(target, filter="data")
         for one in packed.getmembers():
             for key, text in one.pax_headers.items():
                 if key.startswith(ATTRIBUTE_PREFIX):

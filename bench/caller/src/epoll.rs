@@ -16,7 +16,7 @@ pub struct Event {
     pub token: u64,
 }
 
-extern "C" {
+unsafe extern "C" {
     fn epoll_create1(flags: i32) -> i32;
     fn epoll_ctl(epoll: i32, operation: i32, socket: i32, event: *const Event) -> i32;
     fn epoll_wait(epoll: i32, events: *mut Event, most: i32, timeout_ms: i32) -> i32;

@@ -48,7 +48,7 @@ impl ReadPackets {
     /// Returns the data that the disk is asked for before this packet is sent.
     pub fn ahead_of(&self, seqno: usize) -> Range<usize> {
         let half = self.readahead_bytes.div_ceil(2 * self.packet_bytes);
-        if half == 0 || seqno % half != 0 {
+        if half == 0 || !seqno.is_multiple_of(half) {
             return 0..0;
         }
         self.data(if seqno == 0 { 0 } else { seqno + half }..seqno + 2 * half)

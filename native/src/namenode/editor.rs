@@ -374,10 +374,10 @@ impl<'py> Editor<'py> {
     // --- values that many inodes share ---
 
     fn intern_permission(&mut self, user: &str, group: &str, mode: u16) -> PyResult<u32> {
-        if let Some((last_user, last_group, last_mode, index)) = &self.last_permission {
-            if (last_user.as_str(), last_group.as_str(), *last_mode) == (user, group, mode) {
-                return Ok(*index);
-            }
+        if let Some((last_user, last_group, last_mode, index)) = &self.last_permission
+            && (last_user.as_str(), last_group.as_str(), *last_mode) == (user, group, mode)
+        {
+            return Ok(*index);
         }
         let index = call!(self.tree.namespace, intern_permission(user, group, mode)).extract()?;
         self.last_permission = Some((user.into(), group.into(), mode, index));

@@ -111,11 +111,11 @@ impl<'py> Locator<'py> {
 
     /// Orders the next replicas for the reader at another address, if there is one.
     pub fn set_reader(&mut self, address: Option<Object<'py>>) -> PyResult<()> {
-        if let Some(address) = address {
-            if address.ne(&self.ranking.address)? {
-                self.ranking = Ranking::of(self.ranking.locations.clone(), address)?;
-                self.prepared.clear();
-            }
+        if let Some(address) = address
+            && address.ne(&self.ranking.address)?
+        {
+            self.ranking = Ranking::of(self.ranking.locations.clone(), address)?;
+            self.prepared.clear();
         }
         Ok(())
     }

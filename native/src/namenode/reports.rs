@@ -54,7 +54,7 @@ pub fn compare_replicas<'py>(
 ) -> PyResult<(Bytes<'py>, Bytes<'py>)> {
     let blocks = BlockMap::of(&tables)?;
     let (units, nodes) = (blocks.units()?, Column::<i64>::of(node_of_slot)?);
-    let values = replicas.chunks_exact(8).map(|one| i64::from_ne_bytes(one.try_into().unwrap()));
+    let values = replicas.as_chunks().0.iter().copied().map(i64::from_ne_bytes);
     let values = Vec::from_iter(values);
     let (mut rows, mut verdicts) = (vec![], vec![]);
     let mut position_of = HashMap::with_capacity(values.len() / 4);
@@ -67,7 +67,7 @@ pub fn compare_replicas<'py>(
             black_box((blocks.states.get(row), units.positions.get(row)));
             black_box((blocks.stamps.get(entry), blocks.lengths.get(entry), first));
         }
-        for (replica, row) in batch.chunks_exact(4).zip(found) {
+        for (replica, row) in batch.as_chunks::<4>().0.iter().zip(found) {
             let mut verdict = OTHER;
             if let Some(row) = row {
                 match position_of.insert(row, verdicts.len()) {

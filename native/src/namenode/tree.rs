@@ -314,7 +314,9 @@ impl<'py> Tree<'py> {
             NO_BLOCK => vec![],
             MANY_BLOCKS => Column::<i64>::of(self.block_pool.clone())?.cells()
                 [3 * self.block_stamps.get(file) as usize..]
-                .chunks_exact(3)
+                .as_chunks::<3>()
+                .0
+                .iter()
                 .take(self.block_lengths.get(file) as usize)
                 .map(|of| Block { id: of[0].get(), stamp: of[1].get(), length: of[2].get() })
                 .collect(),

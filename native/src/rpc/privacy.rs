@@ -4,9 +4,9 @@
 
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 
-use aes::cipher::{BlockEncrypt, InnerIvInit, KeyInit};
+use aes::cipher::{BlockCipherEncrypt, InnerIvInit, KeyInit};
 use aes::{Aes128, Aes256, Block};
-use cts::{CbcCs3Dec, CbcCs3Enc, Decrypt, Encrypt};
+use cts::{CbcCs3, Decrypt, Encrypt};
 use hmac::{Hmac, Mac};
 use pyo3::prelude::*;
 use sha1::Sha1;
@@ -112,7 +112,7 @@ impl Direction {
         let usage = if flags & SENT_BY_ACCEPTOR == 0 { INITIATOR_SEAL } else { ACCEPTOR_SEAL };
         Some(Self {
             cipher: Cipher::new(&derive(key, usage << 8 | FOR_ENCRYPTION)?)?,
-            mac: Mac::new_from_slice(&derive(key, usage << 8 | FOR_INTEGRITY)?).ok()?,
+            mac: Hmac::new_from_slice(&derive(key, usage << 8 | FOR_INTEGRITY)?).ok()?,
             flags,
             sequence: number.wrapping_add(1).into(),
         })
@@ -173,16 +173,16 @@ impl Cipher {
     fn encrypt(&self, message: &mut [u8]) -> Result<(), cts::Error> {
         let zeros = &Block::default();
         match self {
-            Self::Short(aes) => CbcCs3Enc::inner_iv_init(&**aes, zeros).encrypt(message),
-            Self::Long(aes) => CbcCs3Enc::inner_iv_init(&**aes, zeros).encrypt(message),
+            Self::Short(aes) => CbcCs3::inner_iv_init(&**aes, zeros).encrypt(message),
+            Self::Long(aes) => CbcCs3::inner_iv_init(&**aes, zeros).encrypt(message),
         }
     }
 
     fn decrypt(&self, message: &mut [u8]) -> Result<(), cts::Error> {
         let zeros = &Block::default();
         match self {
-            Self::Short(aes) => CbcCs3Dec::inner_iv_init(&**aes, zeros).decrypt(message),
-            Self::Long(aes) => CbcCs3Dec::inner_iv_init(&**aes, zeros).decrypt(message),
+            Self::Short(aes) => CbcCs3::inner_iv_init(&**aes, zeros).decrypt(message),
+            Self::Long(aes) => CbcCs3::inner_iv_init(&**aes, zeros).decrypt(message),
         }
     }
 }

@@ -158,11 +158,7 @@ class Candidate:
             async with asyncio.TaskGroup() as tasks:
                 self._tasks = tasks
                 await self._failed
-        except ExceptionGroup as failures:
-            # Before Python 3.11.4, `except*` wraps exceptions that are raised in it in a group.
-            refused, others = failures.split(ElectionFailed)
-            if refused is None or others is not None:
-                raise
+        except* ElectionFailed as refused:
             raise refused.exceptions[0] from None
         finally:
             self._tasks = None

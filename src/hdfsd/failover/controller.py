@@ -142,11 +142,7 @@ class FailoverController:
                     tasks.create_task(self._holder_watch.run(self._holder_probed))
                 if self._handover is not None:
                     tasks.create_task(self._handover.run())
-        except ExceptionGroup as failures:
-            # Before Python 3.11.4, `except*` wraps exceptions that are raised in it in a group.
-            refused, others = failures.split(ElectionFailed)
-            if refused is None or others is not None:
-                raise
+        except* ElectionFailed as refused:
             raise refused.exceptions[0] from None
         finally:
             if self._recheck_timer is not None:

@@ -100,8 +100,6 @@ class Renewed(Generic[K, V]):
             found = table.valid(key, now_ms), self._running.get(key), table.running_ms(key, now_ms)
         if is_due:
             try:
-                if sys.is_finalizing():  # Python 3.11 would wait for ever for the thread's start.
-                    raise RuntimeError("the interpreter is exiting")
                 threading.Thread(target=self._run, args=(key,), daemon=True).start()
             except RuntimeError as error:
                 self._fail(key, NoThread(f"{self.service} can't be asked: {error}"))

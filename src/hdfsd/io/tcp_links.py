@@ -51,11 +51,7 @@ class _TcpLink:
         return str(Address(*self._peer[:2]))
 
     def state(self) -> LinkState | None:
-        # Early releases of Python 3.11 raise this for a TLS transport that was closed twice.
-        with suppress(AttributeError):
-            if not self._transport.is_closing():
-                return link_state(self._socket)
-        return None
+        return None if self._transport.is_closing() else link_state(self._socket)
 
     def probe(self) -> Callable[[], bool]:
         return _start_probe(self._peer, self._source)

@@ -64,4 +64,4 @@ def test_without_a_rust_compiler_the_wheel_is_pure_and_a_daemon_says_so(source: 
 def test_a_build_that_insists_on_the_extension_fails_without_a_compiler(source: Path) -> None:
     built = python("-m", "hatchling", "build", "-t", "wheel", cwd=source, PATH="", HDFSD_NATIVE="1")
     assert built.returncode == 1
-    assert "it needs Rust 1.85" in built.stderr
+    assert "it needs Rust 1.100" in built.stderr

@@ -48,7 +48,7 @@ class ProcessFigures:
     system_version: str
     architecture: str
     python: str
-    """The implementation and version, such as `CPython 3.11.7`."""
+    """The implementation and version, such as `CPython 3.14.8`."""
     certificate_end_ms: int | None = None
     """The time at which the web server's certificate expires, or None without TLS."""
     services: Mapping[str, Health] = field(default_factory=dict)

@@ -84,7 +84,5 @@ class ClosingConnector(aiohttp.TCPConnector):
     async def close(self, *, abort_ssl: bool = False) -> None:
         await super().close(abort_ssl=abort_ssl)
         for transport in self._unclosed.values():
-            # Early releases of Python 3.11 raise this for a transport that was closed twice.
-            with suppress(AttributeError):
-                transport.abort()
+            transport.abort()
         await asyncio.sleep(0)  # The event loop closes the sockets in its next turn.

@@ -93,10 +93,7 @@ def _bzip2(chunks: Iterable[bytes]) -> Iterator[bytes]:
 
 
 def _zstandard(chunks: Iterable[bytes]) -> Iterator[bytes]:
-    if sys.version_info >= (3, 14):
-        from compression import zstd
-    else:
-        from backports import zstd
+    from compression import zstd
     return _streams(zstd.ZstdDecompressor, chunks)
 
 
