@@ -124,7 +124,7 @@ def only_raises_not_built(function: Callable[..., Any]) -> bool:
     """Returns whether a function does nothing but raise NotBuilt."""
     try:
         tree = ast.parse(textwrap.dedent(inspect.getsource(function)))
-    except (OSError, TypeError):
+    except OSError, TypeError:
         return False
     body = tree.body[0].body  # type: ignore[attr-defined]
     if isinstance(body[0], ast.Expr) and isinstance(body[0].value, ast.Constant):
@@ -261,7 +261,7 @@ def dfs_takes(name: str, option: str) -> bool:
         except UsageError as error:
             if "argument" not in str(error):
                 return option not in str(error)
-        except (_Reached, HdfsdError, ValueError):
+        except _Reached, HdfsdError, ValueError:
             return True
         else:
             return True

@@ -32,7 +32,6 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from math import inf
 from multiprocessing.pool import Pool
-from typing import TypeVar
 
 from simulator.blocks import seeds as block_seeds
 from simulator.ports.loop import current_lane
@@ -57,8 +56,6 @@ from simulator.worlds import (
     stranger_seeds,
     way_back_seeds,
 )
-
-T = TypeVar("T")
 
 BRIEF_SEEDS_MIN = 1_000
 WORLDS: dict[str, Callable[..., SeedResult]] = {
@@ -146,7 +143,7 @@ def _disable_logging() -> None:
     warnings.filterwarnings("ignore", message="coroutine .* was never awaited")
 
 
-def _within(seconds: float, results: Iterable[T]) -> Iterator[T]:
+def _within[T](seconds: float, results: Iterable[T]) -> Iterator[T]:
     """Yields the results up to the first one that comes after this time."""
     end_s = time.monotonic() + seconds
     for result in results:

@@ -9,14 +9,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import fields, replace
 from hashlib import blake2b
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.config.settings.namenode import NameNodeSettings
 from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.config.sizes import OFF, Sizes
 from hdfsd.base.ports.randomness import Dice
 
-T = TypeVar("T")
 _TINY = (1, 1, 2, 3, 5, 8, 13, 30, 80)
 _MIXES = ((1, 0, 0), (8, 1, 1), (8, 1, 1), (1, 1, 1), (1, 1, 1), (1, 8, 1), (1, 1, 8))
 """The weights of tiny, ordinary and off. Some paths need several tiny sizes together, which
@@ -59,14 +58,14 @@ def _draw(dice: Dice, ordinary: object, names: Iterable[str]) -> dict[str, Any]:
     return drawn
 
 
-def some_kinds(weights: dict[T, int], dice: Dice) -> dict[T, int]:
+def some_kinds[T](weights: dict[T, int], dice: Dice) -> dict[T, int]:
     """Leaves out a random part of the kinds of calls, so that combinations of the others become
     frequent ("Swarm Testing", ISSTA 2012). At least one kind stays."""
     share, sure = dice.pick((0.4, 0.7, 0.9, 1.0)), dice.pick(list(weights))
     return {kind: n for kind, n in weights.items() if dice.fraction() < share or kind == sure}
 
 
-def some_choices(choices: Sequence[T], dice: Dice) -> list[T]:
+def some_choices[T](choices: Sequence[T], dice: Dice) -> list[T]:
     """Works like `some_kinds` for a list in which each kind stands as often as its weight says."""
     kept = some_kinds(dict.fromkeys(choices, 1), dice)
     return [one for one in choices if one in kept]

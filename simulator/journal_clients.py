@@ -180,7 +180,7 @@ class JournalClients:
                     chunk = await journal.edits(
                         next_txid, 1 + dice.below(self.workload.read_txns_max)
                     )
-                except (QuorumLost, LinkError, RemoteFault, CorruptData):
+                except QuorumLost, LinkError, RemoteFault, CorruptData:
                     await asyncio.sleep(self.workload.read_ms / 1000)
                     continue
                 for txid, frame in frames_of(chunk.first_txid, chunk.count, chunk.data):

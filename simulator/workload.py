@@ -324,7 +324,7 @@ class Client:
         granted_s = dict(self._cluster.checker.granted_s)
         try:
             answer = await self._proxy.call(method, request)
-        except (LinkError, PeerError, StandbyError, RetriableError, SafeModeFault):
+        except LinkError, PeerError, StandbyError, RetriableError, SafeModeFault:
             self._counts.unknown += 1
         except RemoteFault as fault:
             if not self._is_expected(fault):

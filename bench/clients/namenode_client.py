@@ -182,7 +182,7 @@ async def _ha_status(address: Address) -> Any | None:
             return await connection.call(method, method.request())
         finally:
             connection.close()
-    except (OSError, TimeoutError, Refused):
+    except OSError, TimeoutError, Refused:
         return None
 
 

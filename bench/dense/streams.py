@@ -13,15 +13,12 @@ from contextlib import ExitStack, contextmanager, suppress
 from itertools import cycle, islice
 from pathlib import Path
 from time import monotonic, sleep
-from typing import TypeVar
 
 from bench.dense.client import PACKET_BYTES, Connection, Reader, Writer
 from bench.dense.datanode import BAD_DISK, DISKS, QUICK_HEARTBEATS, DenseNode, Site
 from bench.dense.disks import SlowCalls, SlowDisk
 from bench.dense.messages import FIRST_BLOCK, MIB, SMALL_BYTES, copy, deletion
 from bench.dense.meter import Meter, busy_share
-
-C = TypeVar("C", bound=Connection)
 
 CONNECTIONS, BATCH, SPARE_STREAMS = 50, 100, 96
 LARGE_BYTES, FLUSH_BYTES, STALLED_BUFFER_BYTES = 128 * MIB, 200, 16384
@@ -166,7 +163,7 @@ class ManyStreams:
             sleep(max(0, began + len(batch) / self._count - monotonic()))
 
 
-def _accepted(requests: Iterator[C]) -> list[C]:
+def _accepted[C: Connection](requests: Iterator[C]) -> list[C]:
     """Makes the requests in batches that fit a listener's backlog, and awaits their replies."""
     accepted: list[C] = []
     while batch := list(islice(requests, BATCH)):

@@ -90,7 +90,7 @@ class LargeCluster:
                 modes = [asyncio.run(in_safe_mode(node)) for node in self.cluster.namenodes]
                 if (self._reported() >= self._reports or self._early) and not any(modes):
                     return
-            except (OSError, TimeoutError, Refused):
+            except OSError, TimeoutError, Refused:
                 modes = []
             if monotonic() > end:
                 raise TimeoutError(f"not ready after {READY_S:.0f} s: safe mode {modes}")

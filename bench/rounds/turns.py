@@ -12,7 +12,6 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass
 from time import monotonic
-from typing import TypeVar
 
 from bench.clients.java_client import JavaClient
 from bench.report.figures import Figures, Row
@@ -55,10 +54,7 @@ class Side:
             yield turn
 
 
-S = TypeVar("S", bound=Side)
-
-
-def take_turns(
+def take_turns[S: Side](
     sides: Sequence[S],
     key: str,
     prepare: Callable[[S, str], AbstractContextManager[Turn]],

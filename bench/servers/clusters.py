@@ -164,7 +164,7 @@ class Cluster(ABC):
                 with client.create(f"/bench/first-{monotonic()}") as target:
                     target.write(b"x")
                 return
-            except (OSError, RuntimeError):
+            except OSError, RuntimeError:
                 if monotonic() > end:
                     raise
                 sleep(POLL_S)

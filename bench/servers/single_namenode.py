@@ -95,7 +95,7 @@ class Side(ABC):
         try:
             with closing(await Connection.open(self.address)) as connection:
                 reply = await connection.call(CLIENT_METHODS["getFileInfo"], request, PATIENCE_S)
-        except (OSError, TimeoutError, Refused):
+        except OSError, TimeoutError, Refused:
             return False
         return bool(reply.HasField("fs"))
 

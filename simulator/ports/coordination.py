@@ -13,7 +13,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
-from typing import TypeVar
 
 from hdfsd.base.errors import ConnectFailed, OutcomeUnknown
 from hdfsd.base.ids import Address
@@ -21,8 +20,6 @@ from hdfsd.base.ports.coordination import Breadcrumb, ElectionLost, LockView, Se
 from simulator.ports.loop import Lane
 from simulator.ports.network import SimHost
 from simulator.ports.world import Process, SimWorld
-
-T = TypeVar("T")
 
 TICKS_PER_SESSION = 5
 """How often per session time-out the service checks its sessions."""
@@ -327,7 +324,7 @@ class SimCoordination:
             await asyncio.sleep(self._service.fabric.latency_s())
             self._service.forget(session)
 
-    async def _ask(self, what: str, act: Callable[[_Session], T]) -> T:
+    async def _ask[T](self, what: str, act: Callable[[_Session], T]) -> T:
         session = self._session
         if session is None:
             raise ConnectFailed(f"{what}: there is no session")

@@ -21,7 +21,6 @@ import posixpath
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TypeVar
 
 from hdfsd.base.errors import StorageError
 from hdfsd.base.ports.disk import SPARE_BYTES, BytesLike
@@ -29,8 +28,6 @@ from simulator.ports.clock import SimClock
 from simulator.ports.file_pages import File, write_into
 from simulator.ports.loop import Lane, SimLoop
 from simulator.ports.randomness import SimDice
-
-T = TypeVar("T")
 
 LOCK_NAME = "in_use.lock"
 
@@ -385,7 +382,7 @@ class SimDisk:
     def watch(self, directory: str) -> Platter:
         return self.platter
 
-    async def in_thread(self, path: str, work: Callable[[], T]) -> T:
+    async def in_thread[T](self, path: str, work: Callable[[], T]) -> T:
         if self.platter.hangs:
             await self.submit(f"answers about {path}", _nothing)
         return work()

@@ -11,7 +11,6 @@ import json
 import logging
 from collections.abc import AsyncIterator, Awaitable, Mapping
 from http import HTTPStatus
-from typing import TypeVar
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 from hdfsd.base.errors import ConnectFailed, DeadlineExceeded, OutcomeUnknown
@@ -33,7 +32,6 @@ PIECE_BYTES = 1 << 16
 CONTINUE = b"100"
 """The first answer of a server that is ready to read a body, if the client expects one."""
 DEFAULT_PORT = 80
-T = TypeVar("T")
 
 
 class _Stream(asyncio.Protocol):
@@ -296,6 +294,6 @@ async def _upload(stream: _Stream, body: AsyncIterator[bytes], read_ms: int) -> 
             await _in_time(stream.write(piece[offset : offset + PIECE_BYTES]), read_ms)
 
 
-async def _in_time(work: Awaitable[T], wait_ms: int) -> T:
+async def _in_time[T](work: Awaitable[T], wait_ms: int) -> T:
     async with asyncio.timeout(wait_ms / 1000):
         return await work

@@ -19,11 +19,10 @@ from collections.abc import Callable, Coroutine
 from itertools import count
 from operator import attrgetter
 from types import CoroutineType, GeneratorType
-from typing import Any, TypeVar, Union, cast
+from typing import Any, Union, cast
 
 from simulator.ports.randomness import SimDice
 
-T = TypeVar("T")
 Work = Union["CoroutineType[Any, Any, Any]", "GeneratorType[Any, Any, Any]"]
 """The work of a task: a coroutine, or the generator in which `ensure_future` wraps other
 awaitables."""
@@ -135,7 +134,7 @@ class SimLoop(asyncio.BaseEventLoop):
             lane.ready.clear()
             self._busy.remove(lane)
 
-    def spawn(self, lane: Lane, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+    def spawn[T](self, lane: Lane, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Creates a task in this lane, whichever lane is running now."""
         return lane.context.copy().run(self.create_task, work)
 
@@ -285,7 +284,7 @@ def _close(work: Work, context: contextvars.Context) -> None:
         try:
             context.run(work.close)
             return
-        except (Exception, GeneratorExit, BaseExceptionGroup):  # noqa: BLE001 - there is no caller
+        except Exception, GeneratorExit, BaseExceptionGroup:  # noqa: BLE001 - there is no caller
             continue
 
 

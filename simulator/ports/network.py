@@ -24,7 +24,7 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.errors import ConfigError, ConnectFailed
 from hdfsd.base.ids import Address
@@ -33,8 +33,6 @@ from hdfsd.protocol.transfer.link_renewal import LinkWatch, Probe, connect_promp
 from hdfsd.protocol.transfer.stuck_links import LinkState
 from simulator.ports.loop import Lane, SimLoop
 from simulator.ports.randomness import SimDice
-
-P = TypeVar("P", bound=asyncio.BaseProtocol)
 
 ANY_HOSTS = ("", "0.0.0.0", "::")
 FIRST_EPHEMERAL_PORT = 32768
@@ -366,7 +364,9 @@ class SimNetwork:
             not (is_name and fabric.look_up_s) and (self._host.name, host) not in fabric.unanswered
         )
 
-    async def connect(self, address: Address, factory: Callable[[], P], *, deadline_ms: int) -> P:
+    async def connect[P: asyncio.BaseProtocol](
+        self, address: Address, factory: Callable[[], P], *, deadline_ms: int
+    ) -> P:
         old = self._fabric.old_addresses.get((self._host.name, address.host))
         target = self._fabric.resolve(address.host) if old is None else old[0]
         if target is None:
@@ -397,7 +397,7 @@ class SimNetwork:
                     if self._fabric.old_addresses.get((self._host.name, address.host)) is not old:
                         self._fabric.later(0, _reset, transport, transport.pipe.receiver)
 
-    async def _connect(
+    async def _connect[P: asyncio.BaseProtocol](
         self, target: SimHost, address: Address, factory: Callable[[], P], made: list[SimTransport]
     ) -> P:
         fabric = self._fabric

@@ -4,9 +4,6 @@ from __future__ import annotations
 
 import random
 from collections.abc import MutableSequence, Sequence
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
 class SimDice:
@@ -32,10 +29,10 @@ class SimDice:
     def fraction(self) -> float:
         return self._random.random()
 
-    def pick(self, items: Sequence[T]) -> T:
+    def pick[T](self, items: Sequence[T]) -> T:
         return self._random.choice(items)
 
-    def shuffle(self, items: MutableSequence[T]) -> None:
+    def shuffle[T](self, items: MutableSequence[T]) -> None:
         self._random.shuffle(items)
 
     def token(self, count: int) -> bytes:

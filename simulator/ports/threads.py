@@ -8,13 +8,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine, Iterable
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from greenlet import GreenletExit, getcurrent, greenlet
 
 from simulator.ports.world import Process
 
-T = TypeVar("T")
 PREEMPTION_CHANCE = 0.02
 PREEMPTION_S = (0.001, 0.001, 0.03)
 """The possible upper limits of a preemption's duration."""
@@ -37,7 +36,7 @@ class Threads:
         """Whether the caller runs in a simulated thread rather than in the event loop."""
         return getcurrent() is not self._main
 
-    def start(self, work: Callable[[], T]) -> asyncio.Future[T]:
+    def start[T](self, work: Callable[[], T]) -> asyncio.Future[T]:
         """Runs `work` in a new thread, and returns its future result."""
         result: asyncio.Future[T] = self.loop.create_future()
 
@@ -100,7 +99,7 @@ class Threads:
     def sleep(self, seconds: float) -> None:
         self.suspend(seconds)
 
-    def call(self, work: Coroutine[Any, Any, T]) -> T:
+    def call[T](self, work: Coroutine[Any, Any, T]) -> T:
         """Runs a coroutine in the event loop and waits for its result."""
         if not self.lane.alive:
             work.close()  # A `finally` clause of a killed process gets here.
@@ -229,7 +228,7 @@ class Pool:
         """Ignores the limits, because the number of simulated threads is not limited."""
         self._threads = threads
 
-    def submit(self, work: Callable[..., T], *arguments: object) -> asyncio.Future[T]:
+    def submit[T](self, work: Callable[..., T], *arguments: object) -> asyncio.Future[T]:
         return self._threads.start(lambda: work(*arguments))
 
     def shutdown(self) -> None:

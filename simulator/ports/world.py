@@ -15,7 +15,7 @@ import asyncio
 import gc
 import warnings
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.config.protection.znode_owners import ZnodeOwners
 from hdfsd.base.config.sizes import Sizes
@@ -30,8 +30,6 @@ from simulator.ports.loop import Lane, SimLoop
 from simulator.ports.network import Fabric, NetworkFaults, SimNetwork
 from simulator.ports.randomness import SimDice
 from simulator.ports.shared_storage import SharedStorage, SimSharedFiles
-
-T = TypeVar("T")
 
 UPTIME_MS_MAX = 1_000_000
 WALL_SKEW_MS_MAX = 2_000
@@ -204,7 +202,7 @@ class SimWorld:
         host = self.fabric.resolve(ip)
         return ip if host is None else host.name
 
-    def run(self, scenario: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, scenario: Coroutine[Any, Any, T]) -> T:
         """Runs the scenario outside of all processes until it returns; then everything ends.
 
         Raises the exceptions of the scenario, Deadlock in a deadlock, and SimulationFailed if a

@@ -100,7 +100,7 @@ class NamedJournals(Journals):
         try:
             await journal.has_data()
             await journal.format(INFO)
-        except (QuorumLost, IOFault):
+        except QuorumLost, IOFault:
             pass
         else:
             self.checker.report_violation("N2", f"the format has succeeded on {shown} JournalNodes")

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfs_native import Client, WriteOptions
 
@@ -22,8 +22,6 @@ from hdfsd.protocol.rpc.calling.retry import Backoff
 from hdfsd.protocol.wire.messages import Message, acl, hdfs
 from hdfsd.protocol.wire.messages import client_namenode as pb
 from tests.chaos.histories import DIRECTORY, NO_FILE, Kind, records_of
-
-T = TypeVar("T")
 
 BLOCK_BYTES = 64 << 10
 BACKOFF = Backoff(base_ms=100, max_ms=800, attempts_max=12)
@@ -125,7 +123,7 @@ class NativeClient:
             return f"damaged {error}"
 
 
-def _one_call(ask: Callable[[], T]) -> T:
+def _one_call[T](ask: Callable[[], T]) -> T:
     """The result of a single call to a NameNode."""
     try:
         return ask()

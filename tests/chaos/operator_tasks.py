@@ -14,7 +14,6 @@ from collections import Counter
 from collections.abc import Callable, Container
 from concurrent.futures import Future
 from pathlib import Path
-from typing import TypeVar
 
 from hdfsd.testing import Cluster
 from hdfsd.tools.console.command_lines import RESTORED_ROLES
@@ -24,8 +23,6 @@ from tests.support.real.deployments import SingleSite
 from tests.support.real.small_volumes import BY_POOL
 from tests.support.waiting import wait_for
 from tests.system.witnesses import record_of
-
-T = TypeVar("T")
 
 KEY, ZONE = "chaos", f"{TOP}/zone"
 GOAL_S = 300
@@ -61,7 +58,7 @@ class Operator:
         self.counts["repeated commands"] += 1
         return ""
 
-    def until(self, goal: str, holds: Callable[[], T]) -> T:
+    def until[T](self, goal: str, holds: Callable[[], T]) -> T:
         def result() -> T:
             if self.client is not None and self.client.done():
                 self.client.result()

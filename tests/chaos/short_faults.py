@@ -13,7 +13,6 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from signal import SIGCONT, SIGKILL, SIGSTOP, SIGTERM
-from typing import TypeVar
 
 from hdfsd.base.config.client_timeouts import RECOMMENDED
 from hdfsd.io.site import read_configuration
@@ -22,7 +21,6 @@ from tests.interop.outages.causes import lose_power
 from tests.interop.outages.init_site import CLIENT, NAMENODES, PATIENCE_S, SERVERS, InitSite
 
 log = logging.getLogger(__name__)
-T = TypeVar("T")
 
 PIPELINE = "hdfsd.datanode.pipeline.silence.timeout"
 TAKEOVER = "hdfsd.ha.takeover.silence"
@@ -46,7 +44,7 @@ SHORT_BACK_OFF_S, LONG_BACK_OFF_S = 8.0, 28.0
 TICK_S = 0.05
 
 
-def shuffled_forever(dice: random.Random, choices: Sequence[T]) -> Iterator[T]:
+def shuffled_forever[T](dice: random.Random, choices: Sequence[T]) -> Iterator[T]:
     """Yields every choice once before it repeats any."""
     while True:
         yield from dice.sample(choices, len(choices))

@@ -16,7 +16,7 @@ from collections.abc import Coroutine, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.config.settings.namenode import QuorumSettings
@@ -49,7 +49,6 @@ TAILING = {
     "ipc.client.connection.maxidletime": "0",
 }
 
-T = TypeVar("T")
 Paths = Mapping[int, str]
 
 
@@ -405,7 +404,7 @@ class OurWriter:
         self._http = RealHttpClient()
         self.journal = new_journal(addresses, journal_id, self._http)
 
-    def _do(self, work: Coroutine[Any, Any, T]) -> T:
+    def _do[T](self, work: Coroutine[Any, Any, T]) -> T:
         return self._loop.run_until_complete(work)
 
     def format(self) -> None:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import random
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from typing import TypeVar
 
 NAMES = ("a", "b", "c", "d", "e", "f")
 SNAPSHOT_NAMES = ("s1", "s2", "s3", "s4", "s5")
@@ -23,7 +22,6 @@ PATHS_MIN = 6
 LONG_AGO_MS = 1_000_000_000_000
 """Explicit times are near this one, far from the time of the run."""
 
-T = TypeVar("T")
 Argument = str | int | bool
 
 
@@ -130,7 +128,7 @@ class Chooser:
     def _chance(self, share: float) -> bool:
         return self._dice.random() < share
 
-    def _pick(self, choices: Sequence[T]) -> T:
+    def _pick[T](self, choices: Sequence[T]) -> T:
         return self._dice.choice(choices)
 
     # -- paths

@@ -242,7 +242,7 @@ class Cluster:
                 return "FINALIZE_RECOVERED"
         try:
             self._report(writer, votes)
-        except (QuorumLost, InvariantBroken):
+        except QuorumLost, InvariantBroken:
             return ""  # In the model, a further attempt is a new takeover.
         stage, writer.lineage = writer.takeover.step, writer.takeover.lineage
         if stage is Stage.FIND_END or (stage is Stage.STORE_MEMBERS and not writer.record.version):

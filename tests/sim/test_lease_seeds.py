@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 
@@ -25,7 +25,6 @@ from tests.sim.bug_search import FindBug
 
 pytestmark = pytest.mark.sim
 
-T = TypeVar("T")
 LEASE_S = 10
 HARMLESS = ("store down", "restore", "clock jumps")
 """The faults that must not cause a failover."""
@@ -136,7 +135,7 @@ class Node:
     async def _join(self) -> None:
         self.candidate.join(self.data)
 
-    async def _request(self, act: Callable[[], T]) -> T:
+    async def _request[T](self, act: Callable[[], T]) -> T:
         await self._travel()
         result = act()
         await self._travel()

@@ -22,7 +22,7 @@ ROUNDS = {"dfs.namenode.redundancy.interval.seconds": "3"}
 STEP_S, ENDLESS = 0.01, 100_000
 
 
-def steps(stage: Stage, count: int) -> Generator[None, None, None]:
+def steps(stage: Stage, count: int) -> Generator[None]:
     """Stands for the work on a large namespace: each step takes simulated time."""
     for _ in range(count):
         stage.world.loop._now_s += STEP_S

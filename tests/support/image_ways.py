@@ -59,7 +59,7 @@ def _loaded(image: bytes) -> dict[str, object] | None:
     try:
         load(image, ns, "image", repairs.append)
         list(state.load_blocks_in_steps())
-    except (CorruptData, InvariantBroken):
+    except CorruptData, InvariantBroken:
         return None
     return {
         "image": b"".join(save(ns, HEADER)),

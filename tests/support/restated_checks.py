@@ -10,14 +10,11 @@ import dis
 import gc
 from collections.abc import Callable, Collection, Iterable, Iterator
 from types import CodeType
-from typing import TypeVar
 from unittest.mock import patch
 
 from hdfsd.base import native
 from tests.support.branch_tracing import BranchTracer, has_conditions
 from tests.support.restated_rules import SOURCES, all_marks, marked_code, one_sided
-
-T = TypeVar("T")
 
 
 def damaged(data: bytes, masks: Collection[int] = (1, 128)) -> Iterator[bytes]:
@@ -31,7 +28,7 @@ def cut(data: bytes) -> list[bytes]:
     return [data[:size] for size in range(len(data))]
 
 
-def require_agreement(
+def require_agreement[T](
     area: str, observe: Callable[[T], object], cases: Iterable[T], exempt: Collection[str] = ()
 ) -> None:
     """Observes each case with and without the extension, in this thread. Fails if the results

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import asdict, replace
-from typing import Protocol, TypeVar
+from typing import Protocol
 from unittest.mock import patch
 
 from hdfsd.base.config.settings.namespace import Limits
@@ -14,7 +14,6 @@ from hdfsd.base.config.sizes import ORDINARY, Sizes
 from simulator.drawn_sizes import draw_limits, draw_sizes, some_kinds
 from simulator.ports.randomness import SimDice
 
-T = TypeVar("T")
 _chosen: dict[str, int] = {}
 """The sizes that the running test has set."""
 
@@ -55,7 +54,7 @@ def with_drawn_steps(limits: Limits, seed: object) -> Limits:
     return replace(limits, **{name: getattr(drawn, name) for name in unset})
 
 
-def kinds_of(seed: object, weights: Mapping[T, int], always: Collection[T] = ()) -> list[T]:
+def kinds_of[T](seed: object, weights: Mapping[T, int], always: Collection[T] = ()) -> list[T]:
     """Returns the kinds of calls that a seed keeps, each as often as its weight says. Those in
     `always` stay, because the others would have nothing to work on."""
     kept = some_kinds(dict(weights), SimDice(f"kinds {seed}"))

@@ -5,11 +5,9 @@ from __future__ import annotations
 
 import os
 from collections.abc import Generator
-from typing import TypeVar
 
 import pytest
 
-Report = TypeVar("Report", pytest.TestReport, pytest.CollectReport)
 EXPECTED = (
     # The caller has chosen other tests.
     "this run is without the extension",
@@ -24,7 +22,7 @@ EXPECTED = (
 )
 
 
-def _judged(report: Report) -> Report:
+def _judged[Report: (pytest.TestReport, pytest.CollectReport)](report: Report) -> Report:
     if report.skipped and isinstance(report.longrepr, tuple) and os.environ.get("CI") == "true":
         reason = report.longrepr[2].removeprefix("Skipped: ")
         if reason not in EXPECTED:

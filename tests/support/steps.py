@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Generator
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-def finished(work: Generator[None, None, T]) -> T:
+def finished[T](work: Generator[None, None, T]) -> T:
     """The result of the work."""
     return counted(work)[0]
 
 
-def counted(work: Generator[None, None, T]) -> tuple[T, int]:
+def counted[T](work: Generator[None, None, T]) -> tuple[T, int]:
     """The result of the work, and the number of its pauses."""
     pauses = 0
     while True:

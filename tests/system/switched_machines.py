@@ -13,7 +13,7 @@ import subprocess
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from tests.support.real.commands import output_of
 from tests.support.real.fork_server import CLONE_NEWNET
@@ -21,7 +21,6 @@ from tests.support.real.loop_disks import LoopDisk, LoopDisks
 from tests.support.real.processes import Process, Processes
 from tests.system.machines import NETWORK, sweep
 
-T = TypeVar("T")
 SUBNET = f"{NETWORK}.0"
 NFT = "/usr/sbin/nft"
 _BOOT = 'mount --rbind "$1" /var/lib && mount --bind "$2" /etc/hosts && hostname "$0" && shift 2'
@@ -100,7 +99,7 @@ class SwitchedMachines:
             words = [*self.disks[machine].enter, *words]
         return self.processes.start(name, words, network=self.network(machine), **options)
 
-    def call_on(self, machine: str, function: Callable[[], T]) -> T:
+    def call_on[T](self, machine: str, function: Callable[[], T]) -> T:
         """Calls a function in a thread whose new sockets and threads belong to the machine."""
 
         def enter_and_call() -> T:

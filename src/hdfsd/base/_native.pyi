@@ -1,38 +1,37 @@
 """The interface of the extension in native/."""
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any, Generic, TypeAlias, TypeVar
+from typing import Any, TypeVar
 
 from hdfsd.base.ids import BlockId, Epoch, TxId
 
 VERSION: str
 KNOWN_SETTINGS: list[str]
 
-_T = TypeVar("_T")
-_Block: TypeAlias = tuple[int, int, int]
+type _Block = tuple[int, int, int]
 """Id, length, generation stamp."""
-_Step: TypeAlias = tuple[int, int, _Block, tuple[int, int] | None, bool]
-_BlockChanges: TypeAlias = tuple[
+type _Step = tuple[int, int, _Block, tuple[int, int] | None, bool]
+type _BlockChanges = tuple[
     list[bytes], list[tuple[int, _Block, int]], list[tuple[int, _Block]], list[_Step], list[BlockId]
 ]
 """New complete blocks as columns, new ones being written, completed ones, the changes that have to
 be made one by one, and removed blocks."""
-_Answered: TypeAlias = tuple[int, bytes]
+type _Answered = tuple[int, bytes]
 """The number of answered calls, and the frames of their replies."""
-_Batch: TypeAlias = tuple[str, tuple[Epoch, int, TxId, TxId], tuple[TxId, TxId, bytes]]
+type _Batch = tuple[str, tuple[Epoch, int, TxId, TxId], tuple[TxId, TxId, bytes]]
 """The id of the journal, a journal.acceptor.BatchHead, and the fields of an Append."""
-_Reading: TypeAlias = tuple[object, object, int | None]
+type _Reading = tuple[object, object, int | None]
 """The namespace, the caller, and on an observer its last transaction."""
 
-class RetryCache(Generic[_T]):
+class RetryCache[T]:
     life_ms: int
     found_count: int
     added_count: int
     def __init__(
-        self, life_ms: int, entries_max: int, known_call: Callable[..., _T], created: type
+        self, life_ms: int, entries_max: int, known_call: Callable[..., T], created: type
     ) -> None: ...
     def __len__(self) -> int: ...
-    def find(self, client_id: bytes, call_id: int, now_ms: int) -> _T | None: ...
+    def find(self, client_id: bytes, call_id: int, now_ms: int) -> T | None: ...
     def may_have_forgotten(self, client_id: bytes, call_id: int) -> bool: ...
     def add(self, client_id: bytes, call_id: int, answer: object, now_ms: int) -> None: ...
     def expire(self, now_ms: int) -> bool: ...
@@ -67,8 +66,10 @@ def call_frame(
     retry_count: int,
     state_id: int | None,
 ) -> bytes: ...
-def split_replies(data: bytes, frame_bytes_max: int, response: type, events: list[_T]) -> int: ...
-def split_calls(data: bytes, frame_bytes_max: int, request: type, events: list[_T]) -> int: ...
+def split_replies[T](
+    data: bytes, frame_bytes_max: int, response: type, events: list[T]
+) -> int: ...
+def split_calls[T](data: bytes, frame_bytes_max: int, request: type, events: list[T]) -> int: ...
 def get_file_info(run: object, reading: _Reading) -> _Answered: ...
 def get_content_summary(run: object, reading: _Reading, step: int) -> _Answered: ...
 def get_listing(
@@ -93,9 +94,9 @@ def verified_data(
 def listed_infos(prefix: str, reply: bytes) -> tuple[list[dict[str, Any]], bytes, int] | None: ...
 def chunk_crcs(kind: int, chunk_bytes: int, data: bytes | bytearray | memoryview) -> bytes: ...
 
-_Lengths: TypeAlias = tuple[int, int, bytes]
-_Connection: TypeAlias = tuple[int, memoryview, int, int]
-_ReadPackets: TypeAlias = tuple[int, int, int, int, int, int]
+type _Lengths = tuple[int, int, bytes]
+type _Connection = tuple[int, memoryview, int, int]
+type _ReadPackets = tuple[int, int, int, int, int, int]
 
 class Relay:
     def __init__(
@@ -132,7 +133,6 @@ class NewBlock:
     @staticmethod
     def parse(received: bytes) -> NewBlock | None: ...
     def is_allowed(self, checks: TokenChecks, now_ms: int) -> bool: ...
-
 
 class ReadGrants:
     def revoke(self) -> None: ...

@@ -9,10 +9,7 @@ from __future__ import annotations
 import math
 from collections.abc import Hashable
 from dataclasses import dataclass
-from typing import Generic, NamedTuple, TypeVar
-
-K = TypeVar("K", bound=Hashable)
-V = TypeVar("V")
+from typing import NamedTuple
 
 KEYS_MAX = 10_000
 """The number of keys in a table. Beyond it, the key that was fetched longest ago is forgotten."""
@@ -26,7 +23,7 @@ FORGET_MS = 300_000
 uses a service would report the outage for ever."""
 
 
-class Fetched(NamedTuple, Generic[V]):
+class Fetched[V](NamedTuple):
     """An answer of a service. Both times count from the start of its fetch."""
 
     value: V
@@ -46,7 +43,7 @@ class Health(NamedTuple):
 
 
 @dataclass(slots=True)
-class _Entry(Generic[V]):
+class _Entry[V]:
     good: Fetched[V] | None = None
     renew_ms: float = -math.inf
     expires_ms: float = -math.inf
@@ -54,7 +51,7 @@ class _Entry(Generic[V]):
     """The time at which the last fetch has ended."""
 
 
-class LastGood(Generic[K, V]):
+class LastGood[K: Hashable, V]:
     """The values of one service. The owner starts a fetch whenever `begin_if_due` says so, and
     reports its end to `succeed` or `fail`."""
 

@@ -10,9 +10,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Generator, Iterator
 from enum import IntEnum
-from typing import Generic, NamedTuple, TypeVar
-
-T = TypeVar("T")
+from typing import NamedTuple
 
 
 class Priority(IntEnum):
@@ -38,10 +36,10 @@ class Job(NamedTuple):
     """Periodic work. `steps` takes the time at which a run begins."""
 
     priority: Priority
-    steps: Callable[[int], Generator[None, None, None]]
+    steps: Callable[[int], Generator[None]]
 
 
-def steps_while(holds: Callable[[], bool], steps: Iterator[None]) -> Generator[None, None, None]:
+def steps_while(holds: Callable[[], bool], steps: Iterator[None]) -> Generator[None]:
     """Takes steps as long as the condition holds before each of them."""
     for _ in steps if holds() else ():
         yield
@@ -49,7 +47,7 @@ def steps_while(holds: Callable[[], bool], steps: Iterator[None]) -> Generator[N
             return
 
 
-class Scheduler(Generic[T]):
+class Scheduler[T]:
     """The works that wait for a turn, and the time that each priority has used."""
 
     def __init__(self) -> None:

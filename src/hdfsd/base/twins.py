@@ -19,15 +19,12 @@ of tests/sim/test_restated_rules.py.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar
-
-F = TypeVar("F", bound=Callable[..., object])
 
 TWINS: dict[Callable[..., object], tuple[str, ...]] = {}
 """The twins of each marked function that has been imported."""
 
 
-def restated_in(*twins: str) -> Callable[[F], F]:
+def restated_in[F: Callable[..., object]](*twins: str) -> Callable[[F], F]:
     """Marks a function, and leaves it unchanged. A twin in native/src/namenode is named like
     "writes::rename", one elsewhere like "rpc::client::next_reply" or "crate::frames::valid_frame",
     and a twin in Python by its dotted name below `hdfsd`."""

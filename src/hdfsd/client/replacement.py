@@ -17,7 +17,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from hdfsd.base.errors import (
     AccessControl,
@@ -31,8 +31,7 @@ from hdfsd.base.errors import (
 from hdfsd.client.access import STICKY, Access, first_mode
 from hdfsd.client.new_file import FLAGS, NewFile
 
-W = TypeVar("W")
-Create = Callable[[str, NewFile], tuple[W, int]]
+type Create[W] = Callable[[str, NewFile], tuple[W, int]]
 """A function that creates a file, and returns its writer and the id of its inode."""
 
 COPYING_SUFFIX = "._COPYING_"
@@ -92,7 +91,7 @@ class Replacement:
         """The path of the unfinished file, from its creation to its commit."""
         self.file_id: int | None = None
 
-    def create(self, create: Create[W]) -> W:
+    def create[W](self, create: Create[W]) -> W:
         """Creates the file under its own name if that is free, and else a hidden sibling."""
         try:
             return self._create(create, self._path, _exclusive(self._new))
@@ -104,7 +103,7 @@ class Replacement:
             self._files.require_write(self._path)  # A rename would not ask for this right.
         return self._create_sibling(create)
 
-    def create_in_place(self, create: Create[W]) -> W:
+    def create_in_place[W](self, create: Create[W]) -> W:
         """Creates the file under its own name, which deletes an old file at once."""
         if self._new.keeps_access and self._new.flags & _OVERWRITE:
             with suppress(*TAKEN):
@@ -114,7 +113,7 @@ class Replacement:
         self._keep_access(self._path)
         return writer
 
-    def create_hidden(self, create: Create[W], *, exists: bool) -> W:
+    def create_hidden[W](self, create: Create[W], *, exists: bool) -> W:
         """Creates a sibling even if the name is free, for a commit that may come much later."""
         new = self.prepare(exists=exists)
         if self._old is not None:
@@ -162,7 +161,7 @@ class Replacement:
             return found.file_id != self._old.file_id
         return found.file_id == self.file_id
 
-    def _create(self, create: Create[W], path: str, new: NewFile) -> W:
+    def _create[W](self, create: Create[W], path: str, new: NewFile) -> W:
         try:
             writer, self.file_id = create(path, new)
             self.written = path
@@ -172,7 +171,7 @@ class Replacement:
             raise
         return writer
 
-    def _create_sibling(self, create: Create[W]) -> W:
+    def _create_sibling[W](self, create: Create[W]) -> W:
         """Prefers a name that depends only on the target, so that the next replacement finds the
         leftover of a killed one. Writers that meet there take random names."""
         new = _exclusive(replace(self._first(), flags=self._new.flags | FLAGS["CREATE"]))
@@ -254,7 +253,7 @@ def require_replaceable(files: Files, path: str, owner: str) -> None:
 def _chown(files: Files, path: str, owner: str | None, wanted: Access) -> bool:
     try:
         files.set_owner(path, owner, wanted.group)
-    except (AccessControl, OSError):
+    except AccessControl, OSError:
         return False
     return True
 

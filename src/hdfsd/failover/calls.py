@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from enum import Enum
 from typing import Any, Protocol, runtime_checkable
@@ -171,7 +171,7 @@ class RpcClients:
         return RpcClient(self._network, address, protocol, user=self._user, dice=self._dice)
 
 
-_TRANSITIONS: dict[ServiceState, tuple[str, type[Message]]] = {
+_TRANSITIONS: dict[ServiceState, tuple[str, Callable[..., Message]]] = {
     ServiceState.ACTIVE: ("transitionToActive", ha_service.TransitionToActiveRequestProto),
     ServiceState.STANDBY: ("transitionToStandby", ha_service.TransitionToStandbyRequestProto),
     ServiceState.OBSERVER: ("transitionToObserver", ha_service.TransitionToObserverRequestProto),

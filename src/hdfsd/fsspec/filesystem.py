@@ -198,7 +198,7 @@ class HdfsdFileSystem(ManyFiles):
     def _is_own(self, authority: str) -> bool:
         try:
             return self._namenodes_of(authority) <= self._namenodes
-        except (ConfigError, NotBuilt):
+        except ConfigError, NotBuilt:
             return False
 
     def unstrip_protocol(self, name: str) -> str:

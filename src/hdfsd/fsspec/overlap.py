@@ -5,10 +5,7 @@ from __future__ import annotations
 import threading
 from collections import deque
 from collections.abc import Callable, Sequence
-from typing import TypeVar
 
-T = TypeVar("T")
-R = TypeVar("R")
 WIDTH = 8
 WIDTH_MAX = 64
 
@@ -34,7 +31,7 @@ def start_helper(work: Callable[[], None]) -> threading.Thread | None:
     return helper
 
 
-def overlapped(work: Callable[[T], R], items: Sequence[T], width: int = WIDTH) -> list[R]:
+def overlapped[T, R](work: Callable[[T], R], items: Sequence[T], width: int = WIDTH) -> list[R]:
     """Returns the result for each item. After an error no further item begins, and the error of the
     earliest item is raised once the others have ended. An interrupt does not wait for them, so
     `work` must change nothing."""
@@ -69,7 +66,7 @@ def overlapped(work: Callable[[T], R], items: Sequence[T], width: int = WIDTH) -
     return [results[index] for index in range(len(items))]
 
 
-def outcomes(
+def outcomes[T, R](
     work: Callable[[T], R],
     items: Sequence[T],
     caught: tuple[type[Exception], ...],

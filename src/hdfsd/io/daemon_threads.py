@@ -9,19 +9,16 @@ from __future__ import annotations
 import asyncio
 import concurrent.futures
 from collections.abc import Callable
-from typing import TypeVar
 
 from hdfsd.protocol.transfer.threads import start_thread
 
-T = TypeVar("T")
 
-
-async def in_daemon_thread(work: Callable[[], T]) -> T:
+async def in_daemon_thread[T](work: Callable[[], T]) -> T:
     """Runs blocking work in a thread that does not delay the exit of the process."""
     return await asyncio.wrap_future(begin_in_daemon_thread(work))
 
 
-def begin_in_daemon_thread(
+def begin_in_daemon_thread[T](
     work: Callable[[], T], name: str = "hdfsd blocking call"
 ) -> concurrent.futures.Future[T]:
     """Works like `in_daemon_thread` for callers without an event loop."""

@@ -6,7 +6,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterable
 from contextlib import suppress
-from typing import TypeVar
 
 from hdfsd.base.ids import Address
 from hdfsd.base.ip_literals import is_ip
@@ -17,11 +16,8 @@ LOOK_UP_S = 1.0
 """The time limit for looking up a name during a failover."""
 LOOK_UPS_AT_ONCE = 32
 
-T = TypeVar("T")
-R = TypeVar("R")
 
-
-def look_up_all(look_up: Callable[[T], R], hosts: Iterable[T]) -> list[R]:
+def look_up_all[T, R](look_up: Callable[[T], R], hosts: Iterable[T]) -> list[R]:
     """Runs a function that asks the name service for many hosts at once, and keeps their order.
     An old cluster lists hundreds of retired machines, for which the service often answers late."""
     with ThreadPool(LOOK_UPS_AT_ONCE, "look-up") as pool:
@@ -46,7 +42,7 @@ def java_address(address: Address, *, named: bool = False) -> str:
         return f"{host_name(address.host) if named else ''}/{address}"
     try:
         return f"{address.host}/{first_ip(address.host)}:{address.port}"
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return _unresolved(address)
 
 

@@ -11,7 +11,6 @@ import weakref
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import TypeVar
 
 from hdfsd.base.errors import ConnectFailed, HostUnknown
 from hdfsd.base.ids import Address
@@ -24,8 +23,6 @@ from hdfsd.io.shared_names import look_up_shared_name
 from hdfsd.io.tcp_links import find_probe, watch_link
 from hdfsd.protocol.transfer.hosts import family_of, is_redirected
 from hdfsd.protocol.transfer.link_renewal import connect_promptly
-
-P = TypeVar("P", bound=asyncio.BaseProtocol)
 
 log = logging.getLogger(__name__)
 
@@ -102,7 +99,7 @@ class TcpListener:
         for _ in range(BEGINNING_MAX - len(self._beginning)):
             try:
                 accepted, _ = listening.accept()
-            except (BlockingIOError, InterruptedError, ConnectionAbortedError):
+            except BlockingIOError, InterruptedError, ConnectionAbortedError:
                 return
             except OSError as error:
                 log.warning("can't accept connections on %s: %s", self._address, error)
@@ -161,7 +158,9 @@ class TcpNetwork:
         except OSError:
             return False
 
-    async def connect(self, address: Address, factory: Callable[[], P], *, deadline_ms: int) -> P:
+    async def connect[P: asyncio.BaseProtocol](
+        self, address: Address, factory: Callable[[], P], *, deadline_ms: int
+    ) -> P:
         if NO_HOST in address.host:
             name = address.host.partition(NO_HOST)[0]
             raise HostUnknown(f"{address}: it is missing among the addresses of {name}")
@@ -186,7 +185,7 @@ class TcpNetwork:
             watch_link(transport, awaits_reply)
         return protocol
 
-    async def _connect(
+    async def _connect[P: asyncio.BaseProtocol](
         self, address: Address, factory: Callable[[], P]
     ) -> tuple[asyncio.Transport, P]:
         found, is_confirmed = await resolver.endpoints(
@@ -209,7 +208,7 @@ class TcpNetwork:
             )
         return own or found
 
-    async def _connect_to_first(
+    async def _connect_to_first[P: asyncio.BaseProtocol](
         self, address: Address, found: _Endpoints, factory: Callable[[], P]
     ) -> tuple[asyncio.Transport, P]:
         found = self._of_own_family(address.host, found)

@@ -6,9 +6,6 @@ from __future__ import annotations
 import secrets
 from collections.abc import MutableSequence, Sequence
 from random import Random, SystemRandom
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
 class RealDice:
@@ -25,10 +22,10 @@ class RealDice:
     def fraction(self) -> float:
         return self._fast.random()
 
-    def pick(self, items: Sequence[T]) -> T:
+    def pick[T](self, items: Sequence[T]) -> T:
         return self._fast.choice(items)
 
-    def shuffle(self, items: MutableSequence[T]) -> None:
+    def shuffle[T](self, items: MutableSequence[T]) -> None:
         self._fast.shuffle(items)
 
     def token(self, count: int) -> bytes:

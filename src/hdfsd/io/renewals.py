@@ -8,18 +8,14 @@ from __future__ import annotations
 
 import asyncio
 import os
-import sys
 import threading
 import weakref
 from collections.abc import Callable, Hashable
 from concurrent.futures import Future
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from hdfsd.base.last_good import Fetched, Health, LastGood
 from hdfsd.io.clock import RealClock
-
-K = TypeVar("K", bound=Hashable)
-V = TypeVar("V")
 
 _now_ms = RealClock().now_ms
 _all: weakref.WeakSet[Renewed[Any, Any]] = weakref.WeakSet()
@@ -32,7 +28,7 @@ class NoThread(OSError):
     the resolver look the name up in its caller's thread instead."""
 
 
-class Renewed(Generic[K, V]):
+class Renewed[K: Hashable, V]:
     """The values of one service, which `service` names for operators, as in "DNS"."""
 
     def __init__(self, service: str, fetch: Callable[[K], Fetched[V]]) -> None:

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from hdfsd.base.errors import ConfigError
 from hdfsd.testing.injection.records import INJECTED, Kind
-
-T = TypeVar("T")
 
 ACTIVE = "active"
 """The target that stands for the NameNode that is active when the fault begins."""
@@ -22,7 +20,7 @@ DELAYS_S = (0.01, 0.05, 0.2)
 class Draws(Protocol):
     """The part of random.Random that is needed here."""
 
-    def choice(self, options: Sequence[T], /) -> T: ...
+    def choice[T](self, options: Sequence[T], /) -> T: ...
     def random(self) -> float: ...
 
 

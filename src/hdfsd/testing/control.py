@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Coroutine
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.errors import HdfsdError, LinkError, RemoteFault, RetriableError, StandbyError
 from hdfsd.base.ids import Address
@@ -21,8 +21,6 @@ from hdfsd.testing.minicluster.processes import ProcessId
 from hdfsd.testing.minicluster.readiness import client_of, states_of
 from hdfsd.testing.minicluster.realm import Realm
 from hdfsd.testing.minicluster.record import ClusterRecord
-
-T = TypeVar("T")
 
 POLL_S = 0.01
 POLL_MAX_S = 0.1
@@ -72,7 +70,9 @@ class Control:
             raise ClusterError(f"{daemon_id} has no {name} address")
         return address
 
-    def wait_for(self, what: str, find: Callable[[], T | None], timeout: float | None = None) -> T:
+    def wait_for[T](
+        self, what: str, find: Callable[[], T | None], timeout: float | None = None
+    ) -> T:
         """Returns the first true result of `find`. Raises ClusterTimeout."""
         seconds = self.timeout_s if timeout is None else timeout
         end_s, pause_s = time.monotonic() + seconds, POLL_S
@@ -127,7 +127,7 @@ class Control:
             try:
                 active = self.wait_for_active(nameservice=nameservice)
                 return (self.call(active, CLIENT_PROTOCOL, method, request),)
-            except (StandbyError, RetriableError, LinkError):
+            except StandbyError, RetriableError, LinkError:
                 return None
             except RemoteFault as fault:
                 raise ClusterError(fault.message) from fault
@@ -142,7 +142,7 @@ class Control:
             return None
 
 
-def run(work: Coroutine[Any, Any, T]) -> T:
+def run[T](work: Coroutine[Any, Any, T]) -> T:
     """Runs a coroutine in a new thread. The caller's thread may have an event loop already, and in
     the main thread asyncio would replace the handler of SIGINT."""
     pool = ThreadPoolExecutor(1, thread_name_prefix="hdfsd-testing")

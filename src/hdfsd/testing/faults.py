@@ -117,7 +117,7 @@ class LinkProxy:
     def _accept(self, listener: socket.socket) -> None:
         try:
             near, _ = listener.accept()
-        except (BlockingIOError, ConnectionError):
+        except BlockingIOError, ConnectionError:
             return
         ends = near, socket.socket(listener.family)
         for end in ends:

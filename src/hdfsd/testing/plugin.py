@@ -76,7 +76,7 @@ def pytest_runtest_call(item: pytest.Item) -> None:
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
-) -> Generator[None, Any, None]:
+) -> Generator[None, Any]:
     report = (yield).get_result()
     if report.failed:
         for directory in dict.fromkeys(RUNNING.values()):

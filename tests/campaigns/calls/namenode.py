@@ -129,8 +129,8 @@ class NameNode:
             self._shown_share = 0.0
             self._check_progress()
             state.startup.begin(Phase.LOADING_FSIMAGE, now_ms, file="the image", size=len(image))
-            for count in state.load_blocks_in_steps():
-                state.startup.count(Phase.LOADING_FSIMAGE, Step.INODES, count, self.ns.inode_count)
+            for loaded in state.load_blocks_in_steps():
+                state.startup.count(Phase.LOADING_FSIMAGE, Step.INODES, loaded, self.ns.inode_count)
             self._check_progress()
         state.startup.image_loaded(state.applied_txid, now_ms)
         self._check_progress()

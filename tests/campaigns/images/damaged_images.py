@@ -5,7 +5,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from random import Random
-from typing import TypeVar
 
 from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.errors import CorruptData, InvariantBroken, NotBuilt
@@ -20,7 +19,6 @@ from tests.campaigns.images.namespaces import Sample, weighted
 from tests.support.contradictions import Records, check_goes_on, check_usage_report, view_of
 from tests.support.usage_from_scratch import check_usage
 
-T = TypeVar("T")
 TOOLS = (
     viewers.delimited_text,
     viewers.delimited_text,
@@ -36,7 +34,7 @@ class Refusal(str):
     """The message of an error."""
 
 
-def _outcome(work: Callable[..., T], *arguments: object) -> T | Refusal:
+def _outcome[T](work: Callable[..., T], *arguments: object) -> T | Refusal:
     try:
         return work(*arguments)
     except (CorruptData, NotBuilt) as error:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TypeVar
 
 from hdfsd.namenode.namespace.apply import free_next
 from hdfsd.namenode.namespace.state import removal
@@ -17,7 +16,6 @@ from tests.support.random_features import FeatureWalk
 from tests.support.random_snapshots import Walk
 from tests.support.varied_files import VariedWalk
 
-T = TypeVar("T")
 GOLDEN = Path(__file__).resolve().parents[2] / "golden/data"
 HADOOPS_IMAGES = sorted(path for path in GOLDEN.glob("fsimage_*") if not path.suffix)
 
@@ -31,7 +29,7 @@ class Sample:
     """An image from before the last edits."""
 
 
-def weighted(weights: dict[T, int], dice: SimDice) -> T:
+def weighted[T](weights: dict[T, int], dice: SimDice) -> T:
     return dice.pick([kind for kind, weight in weights.items() for _ in range(weight)])
 
 

@@ -9,7 +9,6 @@ with these blocks and with the disks of the model DataNodes.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeAlias
 
 from hdfsd.base.ids import BlockId
 from hdfsd.namenode.blocks.summaries.datanode_totals import totals_of
@@ -27,7 +26,7 @@ from tests.campaigns.replicas.works import Steps
 from tests.support.fakes.small_namenode import block_of
 from tests.support.steps import finished
 
-Truth: TypeAlias = dict[BlockId, Wanted] | None
+type Truth = dict[BlockId, Wanted] | None
 
 
 def recount(cluster: Cluster, namenode: NameNode, truth: Truth) -> Steps:

@@ -44,7 +44,7 @@ class Writer:
                 yield from self._add_block()
             last = self._block and extended(self._block)
             yield from self._ask("complete", pb.CompleteRequestProto(last=last, **self._own))
-        except (RemoteFault, _Died):
+        except RemoteFault, _Died:
             self._lose_buffer()
         with suppress(RemoteFault, _Died):
             yield from self._follow_up()
@@ -76,7 +76,7 @@ class Writer:
                 active.ask("renewLease", pb.RenewLeaseRequestProto(clientName=self._name))
                 try:
                     return active.ask(method, request, self._address)
-                except (NotReplicatedYet, RetriableError):
+                except NotReplicatedYet, RetriableError:
                     pass
             yield NEXT_TICK
         raise _Died

@@ -5,7 +5,6 @@ from __future__ import annotations
 import secrets
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from dataclasses import dataclass
-from typing import TypeVar
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 from hdfsd.base.config.configuration import Configuration
@@ -27,7 +26,6 @@ from tests.support.real.kms import OPEN_KEYS
 
 URI = "kms://http@kms:9600/kms"
 DAY_MS = 86_400_000
-T = TypeVar("T")
 
 
 @dataclass
@@ -77,10 +75,10 @@ class MemoryKms:
     async def _groups_of(self, user: str) -> tuple[str, ...]:
         return self.groups.get(user, ())
 
-    async def read(self, work: Callable[[Keyring], T]) -> T:
+    async def read[T](self, work: Callable[[Keyring], T]) -> T:
         return work(self.keys)
 
-    async def change(self, work: Callable[[Keyring], tuple[Keyring, T]]) -> T:
+    async def change[T](self, work: Callable[[Keyring], tuple[Keyring, T]]) -> T:
         self.keys, result = work(self.keys)
         return result
 

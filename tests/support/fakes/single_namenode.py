@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.config.settings.namenode import NameNodeSettings
@@ -31,7 +31,6 @@ from simulator.ports.network import NetworkFaults
 from simulator.ports.world import Process, SimWorld
 from tests.support.fakes.small_namenode import INFO
 
-T = TypeVar("T")
 KEYS = {
     "fs.defaultFS": "hdfs://nn:8020",
     "dfs.namenode.http-address": "nn:9870",
@@ -58,7 +57,7 @@ class SingleNameNode:
         self.server: NameNodeServer | None = None
         self.namenode: Process | None = None
 
-    def play(self, story: Callable[[], Coroutine[Any, Any, T]]) -> T:
+    def play[T](self, story: Callable[[], Coroutine[Any, Any, T]]) -> T:
         """Runs a story with a formatted NameNode that is up."""
 
         async def run() -> T:

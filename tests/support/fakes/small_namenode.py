@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequen
 from dataclasses import dataclass, replace
 from itertools import count
 from types import SimpleNamespace
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.config.settings.namenode import NameNodeSettings
@@ -58,7 +58,6 @@ from tests.support.fakes.memory_journal import JournalContent
 from tests.support.sizes import sizes_of, with_drawn_steps
 from tests.support.whole_steps import load_image
 
-T = TypeVar("T")
 POOL = "BP-1-127.0.0.1-1"
 INFO = NamespaceInfo(StorageInfo(-67, 77, 1234, "CID-x"), POOL)
 CLIENT = b"0123456789abcdef"
@@ -486,7 +485,7 @@ class LivingNameNode:
         )
 
 
-def on_virtual_time(
+def on_virtual_time[T](
     story: Callable[[LivingNameNode], Coroutine[Any, Any, T]],
     *,
     ha: bool = True,

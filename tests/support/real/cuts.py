@@ -151,7 +151,7 @@ def _children_stopped() -> Iterator[None]:
 def _text(path: Path) -> str:
     try:
         return path.read_text()
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return ""  # The thread has ended.
 
 

@@ -269,7 +269,7 @@ def _has_no_threads(process: ProcessId) -> bool:
     """Tests for the end of a process that its parent may never reap."""
     try:
         threads = list(Path(f"/proc/{process.pid}/task").iterdir())
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return True
     return not process.is_alive and len(threads) <= 1
 

@@ -7,7 +7,6 @@ import shutil
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
-from typing import TypeVar
 
 import pytest
 from kazoo.security import make_digest_acl
@@ -26,7 +25,6 @@ from tests.system.controller_pair import in_zookeeper, started
 
 pytestmark = [pytest.mark.system, pytest.mark.zookeeper]
 
-T = TypeVar("T")
 DIRECTORY = "/hadoop-ha/ns1"
 
 
@@ -135,7 +133,7 @@ async def move(lock: ZooKeeperCoordination, server: str) -> None:
     lock.avoid(())
 
 
-async def answered(request: Callable[[], Awaitable[T]]) -> T:
+async def answered[T](request: Callable[[], Awaitable[T]]) -> T:
     """Repeats a request until it has an answer, as the elector does."""
     async with asyncio.timeout(PATIENCE_S):
         while True:

@@ -76,7 +76,7 @@ def wait_for_inodes(cluster: MiniCluster, count: int) -> None:
     def counted() -> bool:
         try:
             return all(bean(cluster, one, FSNAMESYSTEM)["FilesTotal"] == count for one in NAMENODES)
-        except (OSError, LookupError, StopIteration):  # The NameNode is starting.
+        except OSError, LookupError, StopIteration:  # The NameNode is starting.
             return False
 
     cluster.wait_for(f"{count} inodes on each NameNode", counted)

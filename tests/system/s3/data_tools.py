@@ -16,9 +16,9 @@ def files(bucket: str) -> None:
     with fs.open(f"{bucket}/s3fs/a/large", "wb", block_size=5 << 20) as file:
         file.write(data)
     fs.pipe({f"{bucket}/s3fs/a/{number}": b"x" for number in range(9)})
-    fs.mv(f"{bucket}/s3fs/a", f"{bucket}/s3fs/b", recursive=True)
+    fs.copy(f"{bucket}/s3fs/a", f"{bucket}/s3fs/b", recursive=True)
     assert fs.cat(f"{bucket}/s3fs/b/large") == data
-    assert len(fs.find(f"{bucket}/s3fs")) == 10
+    assert len(fs.find(f"{bucket}/s3fs")) == 20
     fs.rm(f"{bucket}/s3fs", recursive=True)
     assert not fs.exists(f"{bucket}/s3fs")
 

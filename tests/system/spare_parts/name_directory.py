@@ -93,7 +93,7 @@ class NameDirectory(Part):
         try:
             others = stored_files(self.other, self.PATTERNS).items()
             has_all = all(own[name].read_bytes() == path.read_bytes() for name, path in others)
-        except (KeyError, FileNotFoundError):
+        except KeyError, FileNotFoundError:
             return False
         return self.label in statuses["active"] and has_all and not has_zeros(self.spare.directory)
 

@@ -40,7 +40,6 @@ side."""
 SUBSTITUTED_MAX = 1 << 18
 """The most characters that the variables of one value may stand for. Without a limit, nested
 variables could grow exponentially."""
-_Value = TypeVar("_Value")
 _Number = TypeVar("_Number", int, float)
 _VARIABLE = re.compile(r"\$\{([^}$ ]+)\}")
 _PLAIN_DEFAULTS = {
@@ -433,7 +432,7 @@ class Configuration:
             pending += names
         return found
 
-    def _default(self, key: str, default: _Value | None, wanted: str) -> _Value:
+    def _default[Value](self, key: str, default: Value | None, wanted: str) -> Value:
         if default is not None:
             return default
         if self._find(key)[1] is not None:

@@ -59,7 +59,7 @@ def loopback_defaults(conf: Configuration) -> dict[str, str]:
         for key in _LISTENING_KEYS:
             host = next(_expected_hosts(conf, nodes, key), usual)
             found[key] = str(Address(host, Address.parse(DEFAULTS[key]).port))
-    except (ConfigError, NotBuilt, ValueError):
+    except ConfigError, NotBuilt, ValueError:
         return {}
     return found
 

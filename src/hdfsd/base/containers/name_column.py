@@ -7,11 +7,10 @@ The extension packs the names, and stores the common part of numbered names once
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TypeAlias
 
 from hdfsd.base import native
 
-NameColumn: TypeAlias = "list[bytes] | native.extension.Names"
+type NameColumn = list[bytes] | native.extension.Names
 
 
 def new_names() -> NameColumn:

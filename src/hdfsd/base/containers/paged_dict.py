@@ -10,14 +10,12 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, islice
-from typing import Generic, TypeVar, overload
-
-V = TypeVar("V")
+from typing import overload
 
 _PAGE_BITS = 12
 
 
-class PagedDict(Generic[V]):
+class PagedDict[V]:
     """A mapping whose keys are integers close to one another, such as rows and ids. Iteration
     visits the pages in the order of their creation, and the entries of each page in turn."""
 

@@ -44,7 +44,7 @@ def _slots(table: RowPairs, rows: Integers) -> Integers:
 
 
 def _read(table: RowPairs, positions: Integers) -> Integers:
-    return np.asarray(table.pool).take(positions).astype(np.int64)
+    return np.asarray(np.asarray(table.pool).take(positions), np.int64)
 
 
 def _positions(starts: Integers, counts: Integers) -> Integers:

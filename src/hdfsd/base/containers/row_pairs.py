@@ -15,11 +15,10 @@ from collections import defaultdict
 from collections.abc import Iterator, MutableMapping
 from functools import partial
 from itertools import chain
-from typing import Any, TypeVar, overload
+from typing import Any, overload
 
 from pyroaring import BitMap
 
-D = TypeVar("D")
 Pair = tuple[int, int]
 Pairs = tuple[Pair, ...]
 
@@ -61,7 +60,7 @@ class RowPairs(MutableMapping[int, Pairs]):
     @overload
     def get(self, row: int, /) -> Pairs | None: ...
     @overload
-    def get(self, row: int, /, default: Pairs | D) -> Pairs | D: ...
+    def get[D](self, row: int, /, default: Pairs | D) -> Pairs | D: ...
     def get(self, row: int, /, default: Any = None) -> Any:
         if row < 0 or row not in self.rows:
             return default

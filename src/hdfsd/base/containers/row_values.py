@@ -8,17 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, MutableMapping, Sequence
 from itertools import chain, compress, count, repeat
-from typing import Any, TypeVar, overload
-
-V = TypeVar("V")
-D = TypeVar("D")
+from typing import Any, overload
 
 _PAGE_BITS = 10
 _MASK = (1 << _PAGE_BITS) - 1
 _EMPTY_PAGE: Any = (None,) * (1 << _PAGE_BITS)
 
 
-class RowValues(MutableMapping[int, V]):
+class RowValues[V](MutableMapping[int, V]):
     """A mapping whose values are never empty. `len` and iteration visit all rows."""
 
     __slots__ = ("pages",)
@@ -44,7 +41,7 @@ class RowValues(MutableMapping[int, V]):
     @overload
     def get(self, row: int, /) -> V | None: ...
     @overload
-    def get(self, row: int, /, default: V | D) -> V | D: ...
+    def get[D](self, row: int, /, default: V | D) -> V | D: ...
     def get(self, row: int, /, default: Any = None) -> Any:
         pages, number = self.pages, row >> _PAGE_BITS
         return (pages[number][row & _MASK] or default) if 0 <= number < len(pages) else default
@@ -102,7 +99,7 @@ class RowValues(MutableMapping[int, V]):
                 self.pages[row >> _PAGE_BITS][row - start : row - start + len(part)] = part
 
 
-class PackedRowValues(RowValues[V]):
+class PackedRowValues[V](RowValues[V]):
     """A column whose slots hold the values in a smaller form."""
 
     __slots__ = ("_pack", "_unpack")
@@ -114,7 +111,7 @@ class PackedRowValues(RowValues[V]):
     @overload
     def get(self, row: int, /) -> V | None: ...
     @overload
-    def get(self, row: int, /, default: V | D) -> V | D: ...
+    def get[D](self, row: int, /, default: V | D) -> V | D: ...
     def get(self, row: int, /, default: Any = None) -> Any:
         slot = RowValues.get(self, row)
         return default if slot is None else self._unpack(slot)

@@ -4,15 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import lru_cache, wraps
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 ENTRIES_MAX = 1024
 CHARS_MAX = 2 << 20
 
-F = TypeVar("F", bound=Callable[..., Any])
 
-
-def sized_cache(function: F) -> F:
+def sized_cache[F: Callable[..., Any]](function: F) -> F:
     """Works like `lru_cache` for positional arguments, but starts afresh when the added arguments
     have reached CHARS_MAX characters. Only a miss measures them, so a hit costs nothing extra."""
     chars = 0

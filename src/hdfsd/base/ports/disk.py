@@ -14,9 +14,8 @@ from __future__ import annotations
 
 import errno
 from collections.abc import Callable, Iterator
-from typing import Protocol, TypeVar
+from typing import Protocol
 
-T = TypeVar("T")
 BytesLike = bytes | bytearray | memoryview
 DAMAGE_ERRORS = frozenset((errno.EIO, errno.EBADMSG, errno.EUCLEAN, errno.ENODATA, errno.EILSEQ))
 """The errors with which devices and file systems report bad sectors and wrong checksums."""
@@ -93,7 +92,7 @@ class Disk(Protocol):
         """Gives a directory its own queue, so that it delays no other one if it hangs (R8)."""
         ...
 
-    async def in_thread(self, path: str, work: Callable[[], T]) -> T:
+    async def in_thread[T](self, path: str, work: Callable[[], T]) -> T:
         """Runs synchronous calls of this disk off the event loop, in the queue of `path`."""
         ...
 

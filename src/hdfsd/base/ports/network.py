@@ -12,12 +12,10 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from hdfsd.base.ids import Address
 from hdfsd.base.ports.login import Login
-
-P = TypeVar("P", bound=asyncio.BaseProtocol)
 
 NO_HOST = "#"
 """The mark in the name of a host that stands for a missing address. A connection to it fails at
@@ -47,7 +45,9 @@ class Network(Protocol):
         does not belong to this machine."""
         ...
 
-    async def connect(self, address: Address, factory: Callable[[], P], *, deadline_ms: int) -> P:
+    async def connect[P: asyncio.BaseProtocol](
+        self, address: Address, factory: Callable[[], P], *, deadline_ms: int
+    ) -> P:
         """Connects and returns the protocol. Raises ConnectFailed (refused, unreachable, unknown
         name, deadline).
 

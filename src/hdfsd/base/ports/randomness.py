@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import MutableSequence, Sequence
-from typing import Protocol, TypeVar
-
-T = TypeVar("T")
+from typing import Protocol
 
 
 class Dice(Protocol):
@@ -17,11 +15,11 @@ class Dice(Protocol):
         """Returns a number from 0 (inclusive) to 1 (exclusive)."""
         ...
 
-    def pick(self, items: Sequence[T]) -> T:
+    def pick[T](self, items: Sequence[T]) -> T:
         """Returns one of the items, which must not be empty."""
         ...
 
-    def shuffle(self, items: MutableSequence[T]) -> None:
+    def shuffle[T](self, items: MutableSequence[T]) -> None:
         """Reorders the items in place."""
         ...
 

@@ -5,15 +5,11 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterable
 from itertools import islice
-from typing import TypeVar
 
 from hdfsd.base.config.sizes import ORDINARY, Sizes
 
-T = TypeVar("T")
-R = TypeVar("R")
 
-
-async def in_steps(items: Iterable[T], sizes: Sizes = ORDINARY) -> AsyncIterator[list[T]]:
+async def in_steps[T](items: Iterable[T], sizes: Sizes = ORDINARY) -> AsyncIterator[list[T]]:
     """Yields the items in batches, and lets other tasks run after each full batch."""
     rest = iter(items)
     while batch := list(islice(rest, sizes.listed_names_step)):
@@ -22,7 +18,7 @@ async def in_steps(items: Iterable[T], sizes: Sizes = ORDINARY) -> AsyncIterator
             await asyncio.sleep(0)
 
 
-async def select(
+async def select[T, R](
     items: Iterable[T], choose: Callable[[list[T]], Iterable[R]], sizes: Sizes = ORDINARY
 ) -> list[R]:
     """Calls `choose` for each batch of the items, and joins the results."""

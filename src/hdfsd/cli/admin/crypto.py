@@ -9,7 +9,6 @@ import posixpath
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
-from typing import TypeVar
 
 from hdfsd.base.command_parser import parse_by_name
 from hdfsd.base.command_syntax import PATH, Argument, Option, Syntax
@@ -53,7 +52,6 @@ FAILURES = (
     " EDEKs. Please check NameNode log to see which files failed, then either fix the error and"
     " re-encrypt again, or manually copy the failed files to use new EDEKs."
 )
-T = TypeVar("T")
 KEY_NAME = Option("-keyName", Argument("<keyName>"), required=True)
 TARGET = Option("-path", PATH, required=True)
 
@@ -80,7 +78,7 @@ def _refused(error: HdfsdError, code: int) -> int:
     )
 
 
-def _listed(entries: Iterator[T]) -> list[T]:
+def _listed[T](entries: Iterator[T]) -> list[T]:
     """Reads a listing. Hadoop's client unwraps none of its errors."""
     try:
         return list(entries)

@@ -192,8 +192,9 @@ def run_verify(filesystems: FileSystems, words: list[str]) -> int | None:
 
 def _topology(filesystem: HdfsFileSystem, names: list[str]) -> hdfs.ECTopologyVerifierResultProto:
     request = ec.GetECTopologyResultForPoliciesRequestProto(policies=names)
-    result: hdfs.ECTopologyVerifierResultProto
-    result = filesystem.call_active("getECTopologyResultForPolicies", request).response
+    result: hdfs.ECTopologyVerifierResultProto = filesystem.call_active(
+        "getECTopologyResultForPolicies", request
+    ).response
     return result
 
 

@@ -12,7 +12,6 @@ import socket
 import sys
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TypeVar
 
 import uvloop
 
@@ -69,8 +68,6 @@ from hdfsd.io.site import configuration_of
 from hdfsd.io.ssh import RealSsh
 from hdfsd.tools.console.denials import denial_advice
 from hdfsd.tools.console.generic_usage import GENERIC, GENERIC_USAGE
-
-T = TypeVar("T")
 
 CALL_ERRORS = (RemoteFault, LinkError, PeerError)
 FAILED = 255
@@ -445,7 +442,9 @@ class HaAdmin:
             target, lambda service: service.status(deadline_ms=timeout_ms)
         )
 
-    async def _call_namenode(self, target: Target, call: Callable[[HaClient], Awaitable[T]]) -> T:
+    async def _call_namenode[T](
+        self, target: Target, call: Callable[[HaClient], Awaitable[T]]
+    ) -> T:
         service = self._clients.ha_service(target.address)
         try:
             return await call(service)

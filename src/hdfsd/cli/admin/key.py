@@ -146,7 +146,7 @@ async def _run(conf: Configuration, request: _Request) -> None:
         work, failure = _COMMANDS[request.command]
         try:
             await work(provider, request, conf)
-        except (RemoteFault, _Declined):
+        except RemoteFault, _Declined:
             print(failure.format(name=request.name, uri=provider.uri))
             raise
         if request.command != "list":

@@ -46,8 +46,9 @@ def _hdfs_of(filesystems: FileSystems, text: str, operation: str) -> tuple[HdfsF
 
 def _policies(filesystem: HdfsFileSystem) -> Sequence[hdfs.BlockStoragePolicyProto]:
     request = client_namenode.GetStoragePoliciesRequestProto()
-    found: Sequence[hdfs.BlockStoragePolicyProto]
-    found = filesystem.call_active("getStoragePolicies", request).policies
+    found: Sequence[hdfs.BlockStoragePolicyProto] = filesystem.call_active(
+        "getStoragePolicies", request
+    ).policies
     return found
 
 

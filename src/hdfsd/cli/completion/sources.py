@@ -32,7 +32,7 @@ def words_from(sources: Collection[Source], options: Sequence[str], current: str
         for source in sources:
             try:
                 found += _words(source, options, current)
-            except (HdfsdError, OSError):
+            except HdfsdError, OSError:
                 continue
     finally:
         limit.cancel()

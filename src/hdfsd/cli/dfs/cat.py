@@ -71,7 +71,8 @@ class Cat(Command):
 
     def contents(self, item: Item) -> Iterator[bytes]:
         """Returns the bytes to print for a file."""
-        return iter(self.answer(item))
+        chunks: ReadAhead[bytes] = self.answer(item)
+        return iter(chunks)
 
 
 class Text(Cat):

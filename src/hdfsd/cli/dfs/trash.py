@@ -88,7 +88,7 @@ def _make_directory(filesystem: AnyFileSystem, current: str, path: str) -> str:
     wanted = "/".join([current, *names])
     try:
         filesystem.make_directory(wanted, PERMISSION, True)
-    except (FileAlreadyExists, ParentNotDirectory):
+    except FileAlreadyExists, ParentNotDirectory:
         for index in range(len(names)):
             found = status_or_none(filesystem, "/".join([current, *names[: index + 1]]))
             if found is None or not found.is_directory:

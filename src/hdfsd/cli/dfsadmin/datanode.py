@@ -63,7 +63,7 @@ def _reach(filesystems: FileSystems, address: str, method: str, request: Message
     """Calls a DataNode, and reports any failure with Hadoop's text "Datanode unreachable"."""
     try:
         return _call(filesystems, address, method, request)
-    except (UsageError, SaslFailed, NoSuchMethod):
+    except UsageError, SaslFailed, NoSuchMethod:
         raise
     except HdfsdError as error:
         raise IOFault(f"Datanode unreachable. {exception_text(error)}") from error
@@ -74,8 +74,9 @@ def _reach(filesystems: FileSystems, address: str, method: str, request: Message
 
 def _info(filesystems: FileSystems, words: Sequence[str]) -> hdfs.DatanodeLocalInfoProto:
     request = client_datanode.GetDatanodeInfoRequestProto()
-    found: hdfs.DatanodeLocalInfoProto
-    found = _reach(filesystems, words[0], "getDatanodeInfo", request).localInfo
+    found: hdfs.DatanodeLocalInfoProto = _reach(
+        filesystems, words[0], "getDatanodeInfo", request
+    ).localInfo
     return found
 
 
@@ -100,8 +101,9 @@ def _volumes(
     filesystems: FileSystems, words: Sequence[str]
 ) -> Sequence[hdfs.DatanodeVolumeInfoProto]:
     request = client_datanode.GetVolumeReportRequestProto()
-    found: Sequence[hdfs.DatanodeVolumeInfoProto]
-    found = _call(filesystems, words[0], "getVolumeReport", request).volumeInfo
+    found: Sequence[hdfs.DatanodeVolumeInfoProto] = _call(
+        filesystems, words[0], "getVolumeReport", request
+    ).volumeInfo
     return found
 
 

@@ -124,7 +124,7 @@ def _lists(
     for word in wanted or REPORT.options:
         try:
             found[word] = _nodes(ask, word)
-        except (NoSuchMethod, Unsupported):
+        except NoSuchMethod, Unsupported:
             if wanted:
                 raise
     return found

@@ -166,7 +166,7 @@ def earlier_image(typed: str, later: str) -> str:
         return newest_image(typed)
     try:
         age_s = parse_duration_ms(typed, "d") / 1000
-    except (OverflowError, ValueError):
+    except OverflowError, ValueError:
         raise UsageError(
             f"--since {typed}: write an age in whole days or hours, such as 7d or 36h, or name an"
             " image from `hdfsd dfsadmin -fetchImage`"

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base import uris
 from hdfsd.base.config.configuration import Configuration
@@ -92,7 +92,6 @@ __all__ = [
     "must_be_utf8",
 ]
 
-T = TypeVar("T")
 ALL = (1 << 63) - 1
 CREATE, OVERWRITE = client_namenode.CREATE, client_namenode.OVERWRITE
 APPEND, NEW_BLOCK = client_namenode.APPEND, client_namenode.NEW_BLOCK
@@ -244,7 +243,7 @@ class HdfsFileSystem:
         """Yields the children of a directory, and holds only one page of them at a time."""
         return self.described(path, _status_of, located=located, after=after)
 
-    def described(
+    def described[T](
         self,
         path: str,
         describe: Callable[[Any, str], T],
@@ -291,7 +290,7 @@ class HdfsFileSystem:
     def key_provider_uri(self) -> str | None:
         return self._runner.run(self._ciphers.provider_uri())
 
-    def ask_kms(self, question: Callable[[KeyProvider], Awaitable[T]]) -> T:
+    def ask_kms[T](self, question: Callable[[KeyProvider], Awaitable[T]]) -> T:
         async def ask() -> T:
             return await question(await self._ciphers.provider())
 
@@ -455,8 +454,9 @@ class HdfsFileSystem:
 
     def _server_defaults(self) -> hdfs.FsServerDefaultsProto:
         request = client_namenode.GetServerDefaultsRequestProto()
-        defaults: hdfs.FsServerDefaultsProto
-        defaults = self._call("getServerDefaults", request).serverDefaults
+        defaults: hdfs.FsServerDefaultsProto = self._call(
+            "getServerDefaults", request
+        ).serverDefaults
         return defaults
 
     def make_directory(self, path: str, mode: int, with_parents: bool) -> None:

@@ -85,7 +85,7 @@ class LocalFiles(Files):
     def entry(self, path: str) -> Entry | None:
         try:
             found = os.stat(path)
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return None
         access = Access(str(found.st_uid), str(found.st_gid), found.st_mode & 0o1777, _acl(path))
         modified_ms = found.st_mtime_ns // 1_000_000

@@ -11,13 +11,12 @@ from collections import deque
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from functools import partial
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from hdfsd.base.errors import DeadlineExceeded, LinkError
 from hdfsd.client.fs.real_threads import new_latch, start_thread
 from hdfsd.io.daemon_threads import in_daemon_thread
 
-T = TypeVar("T")
 CleanUp = Callable[[], Coroutine[Any, Any, None]]
 Batch = list["_Call"]
 HOLD_S = 0.005
@@ -26,7 +25,7 @@ CALLBACKS_MAX = 64
 
 
 class Runner(Protocol):
-    def run(self, call: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, call: Coroutine[Any, Any, T]) -> T:
         """Waits for the result of a coroutine. Any thread may call this."""
         ...
 
@@ -42,7 +41,7 @@ class SerialRunner:
         self._runner = asyncio.Runner()
         self._calling = threading.Lock()
 
-    def run(self, call: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, call: Coroutine[Any, Any, T]) -> T:
         with self._calling:
             return self._runner.run(call)
 
@@ -109,7 +108,7 @@ class ThreadRunner:
         finalizer must ask this, because the garbage collector runs it at any point."""
         return threading.get_ident() in self._needed_threads
 
-    def run(self, call: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, call: Coroutine[Any, Any, T]) -> T:
         """Waits for the result of a coroutine. Raises LinkError if the runner is closed first."""
         pending = _Call(call)
         try:

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import closing, suppress
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base import uris
 from hdfsd.base.config.http.webhdfs_client import WebHdfsClientSettings
@@ -19,8 +19,6 @@ from hdfsd.io.security.held_tokens import token_services
 from hdfsd.io.security.login import client_login
 from hdfsd.protocol.security.tokens import encoding
 from hdfsd.protocol.wire.messages import security
-
-T = TypeVar("T")
 
 _SCHEMES = {
     encoding.HDFS_KIND: "hdfs",
@@ -92,7 +90,9 @@ class WebIssuer(_Issuer):
     def cancel(self, token: Token) -> None:
         self._ask("PUT", "CANCELDELEGATIONTOKEN", bool, token=encoding.to_url_string(token))
 
-    def _ask(self, method: str, operation: str, convert: Callable[[Any], T], **given: object) -> T:
+    def _ask[T](
+        self, method: str, operation: str, convert: Callable[[Any], T], **given: object
+    ) -> T:
         # HTTP and TLS would slow down the start of the commands that use RPC.
         from hdfsd.client.fs.webhdfs.client import WebHdfsClient
 
@@ -120,7 +120,7 @@ class KmsIssuer:
         text = encoding.to_url_string(token)
         asyncio.run(self._call(token.service, lambda kms: kms.cancel_token(text)))
 
-    async def _call(self, service: str, call: Callable[[KeyProvider], Awaitable[T]]) -> T:
+    async def _call[T](self, service: str, call: Callable[[KeyProvider], Awaitable[T]]) -> T:
         from hdfsd.io.http.server_and_client import http_client_of
         from hdfsd.io.security.kms_login import own_key_provider
 

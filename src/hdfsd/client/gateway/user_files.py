@@ -11,7 +11,7 @@ from concurrent.futures import Executor
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.base.errors import FileNotFound, RemoteFault, RetryStartFile
@@ -51,7 +51,6 @@ from hdfsd.client.striped.group_reader import StripedFile
 from hdfsd.protocol.wire.messages import Message, client_namenode, hdfs
 
 SYNC_BLOCK = FLAGS["SYNC_BLOCK"]
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -256,11 +255,11 @@ class UserFiles:
             writer, self._threads, heartbeat_ms=heartbeat_ms, replacement=replacement
         )
 
-    async def _in_thread(self, work: Callable[[], T]) -> T:
+    async def _in_thread[T](self, work: Callable[[], T]) -> T:
         return await self._loop.run_in_executor(self._threads, work)
 
 
-async def _awaited(call: Awaitable[T]) -> T:
+async def _awaited[T](call: Awaitable[T]) -> T:
     return await call
 
 

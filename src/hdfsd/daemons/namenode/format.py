@@ -107,5 +107,5 @@ def _own_ip() -> str:
     try:
         address = socket.gethostbyname(socket.gethostname())
         return str(ipaddress.ip_address(address))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return "127.0.0.1"

@@ -127,7 +127,7 @@ class RackScript:
             try:
                 output, errors = _read(process, deadline_s)
                 process.wait(max(0, deadline_s - time.monotonic()))
-            except (TimeoutError, subprocess.TimeoutExpired):
+            except TimeoutError, subprocess.TimeoutExpired:
                 raise ScriptFailed(
                     f"was killed after {self.timeout_ms} ms ({TIMEOUT_KEY})"
                 ) from None

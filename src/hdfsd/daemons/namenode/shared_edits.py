@@ -209,7 +209,7 @@ class _Move:
         segments have missed (P24)."""
         try:
             theirs = await newest_history(journal)
-        except (HdfsdError, OSError):
+        except HdfsdError, OSError:
             return  # The journal is not formatted, or `_format` reports that it can't be read.
         if theirs is None:
             return

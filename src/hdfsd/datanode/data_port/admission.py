@@ -8,15 +8,13 @@ their own, at which the oldest gives way, so they can't lock anybody out.
 from __future__ import annotations
 
 from collections.abc import Hashable
-from typing import Generic, TypeVar
 
 from hdfsd.base.errors import IOFault
 
-C = TypeVar("C", bound=Hashable)
 UNPROVEN_MIN = 64
 
 
-class Admission(Generic[C]):
+class Admission[C: Hashable]:
     """The open connections of a data port."""
 
     def __init__(self, transfers_max: int) -> None:

@@ -6,7 +6,6 @@ import asyncio
 import logging
 import time
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 from hdfsd.base.config.silence import DISK_KEY
 from hdfsd.base.errors import IOFault
@@ -14,7 +13,6 @@ from hdfsd.datanode.replicas.hang_rules import LATE_S, HangState
 from hdfsd.protocol.transfer.threads import ThreadPool
 
 log = logging.getLogger(__name__)
-T = TypeVar("T")
 CHECK_GAP_S = 1.0
 """The least time between two checks that slow calls cause, because each check syncs the disk."""
 
@@ -62,7 +60,7 @@ class DiskCalls:
             log.info("%s answers again", self._path)
         self._was_hanging = is_hanging
 
-    async def unless_hanging(self, work: Awaitable[T]) -> T:
+    async def unless_hanging[T](self, work: Awaitable[T]) -> T:
         """Waits for the work of a thread. Raises DiskHangs as soon as the volume hangs, and the
         thread then continues alone."""
         future = asyncio.ensure_future(work)
@@ -78,16 +76,16 @@ class DiskCalls:
         future.add_done_callback(self._log_late_failure)
         raise self.refusal()
 
-    async def in_thread(self, work: Callable[..., T], *arguments: object) -> T:
+    async def in_thread[T](self, work: Callable[..., T], *arguments: object) -> T:
         """Works like `unless_hanging`, but occupies no thread if the volume hangs already."""
         if self.hung_s():
             raise self.refusal()
         return await self.unless_hanging(self.start(work, *arguments))
 
-    def start(self, work: Callable[..., T], *arguments: object) -> asyncio.Future[T]:
+    def start[T](self, work: Callable[..., T], *arguments: object) -> asyncio.Future[T]:
         """Queues short work for this volume's own thread, where it can delay no other volume."""
         return asyncio.get_running_loop().run_in_executor(self._worker, work, *arguments)
 
-    def _log_late_failure(self, future: asyncio.Future[T]) -> None:
+    def _log_late_failure[T](self, future: asyncio.Future[T]) -> None:
         if not future.cancelled() and (error := future.exception()) is not None:
             log.warning("work that had waited for %s has failed: %s", self._path, error)

@@ -12,7 +12,7 @@ import stat
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from typing import Concatenate, ParamSpec, TypeVar
+from typing import Concatenate
 
 from hdfsd.base import native
 from hdfsd.base.errors import CorruptData
@@ -39,8 +39,6 @@ WRITEBACK_BYTES = 4 << 20
 """When writeback is started early, it is started once per this many bytes."""
 _USUAL_CHECKSUM = ChunkChecksum()
 _USUAL_HEADER = _USUAL_CHECKSUM.meta_header()
-P = ParamSpec("P")
-T = TypeVar("T")
 ErrorHandler = Callable[[OSError], None]
 
 
@@ -94,7 +92,7 @@ def _size_of(entry: os.DirEntry[str]) -> tuple[int, str]:
         return 0, str(error)
 
 
-def _reports_errors(
+def _reports_errors[**P, T](
     method: Callable[Concatenate[ReplicaFiles, P], T],
 ) -> Callable[Concatenate[ReplicaFiles, P], T]:
     """Passes an OSError of the method to `on_error` before raising it again, and its duration to
@@ -177,7 +175,7 @@ class ReplicaFiles:
             if not checksum.crc_bytes and len(start) > META_HEADER_BYTES:
                 raise CorruptData(meta_path, 2, "the checksum type is NULL, but checksums follow")
             return cls(data, meta, checksum, path)
-        except (OSError, CorruptData):
+        except OSError, CorruptData:
             os.close(data)
             os.close(meta)
             raise

@@ -97,7 +97,7 @@ def _ends_well(path: str, meta_path: str) -> bool:
     try:
         with closing(ReplicaFiles.open(path, meta_path)) as files:
             return files.is_whole_from(files.data_bytes() - 1)
-    except (OSError, CorruptData):
+    except OSError, CorruptData:
         return False
 
 

@@ -10,7 +10,7 @@ import json
 import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.datanode.disk_balancer.planner import Disk, Move, Node, density
@@ -22,7 +22,6 @@ PLAN_BYTES_MAX = 4 << 20
 VOLUME_NAMES, BANDWIDTH = "DiskBalancerVolumeName", "DiskBalancerBandwidth"
 """The keys of getDiskBalancerSetting."""
 STEP_CLASS = "org.apache.hadoop.hdfs.server.diskbalancer.planner.MoveStep"
-T = TypeVar("T", str, int, list[Any], dict[str, Any])
 
 
 class DiskBalancerError(RemoteFault):
@@ -178,7 +177,7 @@ def _step(found: object) -> Step:
     return Step(source, target, size, StepOptions(*options))
 
 
-def _field(found: object, name: str, kind: type[T]) -> T:
+def _field[T: (str, int, list[Any], dict[str, Any])](found: object, name: str, kind: type[T]) -> T:
     value = found.get(name) if isinstance(found, dict) else None
     if not isinstance(value, kind):
         raise ValueError(f"{name} is missing or has the wrong type")

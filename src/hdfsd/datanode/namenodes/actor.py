@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Mapping, Sequence
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from hdfsd.base.config.protection.block_tokens import ENABLE_KEY
 from hdfsd.base.config.settings.datanode import ActorSettings
@@ -50,7 +50,6 @@ from hdfsd.protocol.transfer.packet_loss import SAMPLE_S, PacketLoss
 from hdfsd.protocol.transfer.tcp_state import discard_at_close, is_unacknowledged, sent_segments
 from hdfsd.protocol.wire.messages import Message, datanode, hdfs, hdfs_server
 
-M = TypeVar("M", bound=Message)
 log = logging.getLogger(__name__)
 RETRY_MS_MIN = 100
 RETRY_MS_MAX = 500
@@ -434,7 +433,7 @@ class Actor:
             else:
                 self._enqueue(self._commands, command)
 
-    def _enqueue(self, queue: asyncio.Queue[M], item: M) -> None:
+    def _enqueue[M: Message](self, queue: asyncio.Queue[M], item: M) -> None:
         if queue.full():
             log.warning(
                 "dropping a command from %s: %d commands are waiting already",

@@ -36,5 +36,5 @@ async def actors_at(actors: Sequence[Actor], namenode: str) -> Sequence[Actor]:
 async def _ips(host: str) -> set[str]:
     try:
         return set(await asyncio.to_thread(HOSTS.addresses, host))
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return {host}

@@ -11,7 +11,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.errors import HdfsdError, IOFault, RecoveryInProgress, RemoteFault
 from hdfsd.base.ids import Address, Block, BlockId, GenStamp
@@ -35,7 +35,6 @@ from hdfsd.protocol.wire.own_fields import add_numbers, numbers_of
 from hdfsd.protocol.wire.replica_state import ReplicaState
 from hdfsd.protocol.wire.services import INTER_DATANODE_PROTOCOL
 
-T = TypeVar("T")
 log = logging.getLogger(__name__)
 Commit = Callable[[datanode.CommitBlockSynchronizationRequestProto], Awaitable[object]]
 VERIFIED_FIELDS = (1000,)
@@ -302,7 +301,7 @@ def _is_absence(error: HdfsdError) -> bool:
     return not isinstance(error, RemoteFault) or NOT_LOADED in str(error)
 
 
-async def _all(calls: Iterable[Coroutine[Any, Any, T]]) -> list[T | HdfsdError]:
+async def _all[T](calls: Iterable[Coroutine[Any, Any, T]]) -> list[T | HdfsdError]:
     """Returns the result or error of each call, in order."""
 
     async def outcome(call: Coroutine[Any, Any, T]) -> T | HdfsdError:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import defaultdict
+from typing import cast
 from weakref import WeakValueDictionary
 
 from hdfsd.base.config.sizes import ORDINARY, Sizes
@@ -67,7 +68,7 @@ class ReplicaTable:
         if (
             len(self._objects) + len(columns) <= self._sizes.replica_objects
             or columns.storage_id in shares
-            or not self._objects.keys().isdisjoint(ids)
+            or not self._objects.keys().isdisjoint(cast("set[BlockId]", ids))
             or not all(ids.isdisjoint(other.ids) for other in shares.values())
         ):
             return False

@@ -132,7 +132,7 @@ class BlockSender:
         at, count = self.span.start, self.span.length
         try:
             crcs, data = self._crcs(at, count), self._snapshot.files.read(at, count)
-        except (OSError, CorruptData):
+        except OSError, CorruptData:
             stream.send(reply)  # Without a reply, the client would blame a stale connection.
             raise
         packets, rest = self._packets, memoryview(data)

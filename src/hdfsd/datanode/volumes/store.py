@@ -16,7 +16,6 @@ import uuid
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TypeVar
 
 from hdfsd.base.config.replicas.space import PlacementSettings
 from hdfsd.base.config.replicas.volumes import MemorySettings
@@ -53,7 +52,6 @@ from hdfsd.protocol.transfer.threads import ThreadPool, start_thread
 from hdfsd.protocol.wire.replica_state import ReplicaState
 
 log = logging.getLogger(__name__)
-T = TypeVar("T")
 NOTICE_S = 1.0
 """How long writers get to read the notice of a restart, which a reset connection might lose."""
 RETIRE_S = 60.0
@@ -581,7 +579,7 @@ class Store:
             self._recovery.update, block, recovery_id, new_length, new_block_id
         )
 
-    async def _recover(self, step: Callable[..., T], block: Block, *arguments: object) -> T:
+    async def _recover[T](self, step: Callable[..., T], block: Block, *arguments: object) -> T:
         """Runs a step of a recovery. Raises DiskHangs, so that the other replicas go on (R8)."""
         with self._replicas.lock:
             volume = self._replicas.volume_needed_for(block.block_id)

@@ -4,14 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 from hdfsd.base.ids import Address
 from hdfsd.base.ports.network import Network
 from hdfsd.failover.takeover.loss_rule import PathSurvey
 from hdfsd.protocol.transfer.probes import probe
-
-T = TypeVar("T")
 
 SURVEY_GAP_MS = 20
 """The time between the starts of two attempts of a survey."""
@@ -36,7 +33,7 @@ async def survey_path(network: Network, address: Address, count: int, limit_ms: 
     return PathSurvey(str(address), [task.result() for task in attempts])
 
 
-async def first_answer(
+async def first_answer[T](
     ask: Callable[[], Awaitable[T | None]], count: int, gap_ms: int = 0
 ) -> T | None:
     """Starts `ask` up to `count` times, `gap_ms` apart, and returns the first result that is not

@@ -21,7 +21,6 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import partial
 from time import perf_counter
-from typing import TypeVar
 
 from hdfsd.base.errors import StorageError
 from hdfsd.base.ports.disk import SPARE_BYTES, BytesLike
@@ -29,8 +28,6 @@ from hdfsd.base.storage.directory_sync import sync_directory
 from hdfsd.base.storage.expected_mounts import is_read_only
 from hdfsd.io.files.queued_file import QueuedFile
 from hdfsd.io.files.worker import Worker
-
-T = TypeVar("T")
 
 LOCK_NAME = "in_use.lock"
 LOCK_TEXT_BYTES_MAX = 512
@@ -205,7 +202,7 @@ class RealDisk:
         above = [directory for directory in self._watches if f"{path}/".startswith(f"{directory}/")]
         return self._watches[max(above)].worker if above else self._worker
 
-    async def in_thread(self, path: str, work: Callable[[], T]) -> T:
+    async def in_thread[T](self, path: str, work: Callable[[], T]) -> T:
         """Runs `work` in a worker thread; it continues there even if the caller is cancelled."""
         return await self._worker_of(path).run(work)
 

@@ -16,12 +16,10 @@ import socket
 import struct
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Any, TypeVar, get_args
+from typing import Any, get_args
 
 from hdfsd.base.ports import shared_files as steps
 from hdfsd.base.storage.directory_sync import open_directory, sync_directory
-
-T = TypeVar("T")
 
 SMALL_FILE_BYTES_MAX = 1 << 16
 STALE_READS_MAX = 5
@@ -179,7 +177,7 @@ def _find(path: str) -> bytes | None:
         return None
 
 
-def _again_when_stale(read: Callable[[], T]) -> T:
+def _again_when_stale[T](read: Callable[[], T]) -> T:
     """Repeats a read that fails with ESTALE, which NFS returns for a file that was replaced after
     it was opened."""
     for _ in range(STALE_READS_MAX - 1):

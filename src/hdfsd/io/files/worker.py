@@ -12,12 +12,9 @@ import weakref
 from collections.abc import Callable
 from queue import SimpleQueue
 from time import monotonic
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from hdfsd.protocol.transfer.threads import AnyThread, start_thread
-
-T = TypeVar("T")
-
 
 END_S = 5.0
 """The duration of a piece of work after which the end of the process no longer waits for it."""
@@ -61,7 +58,7 @@ class Worker:
         """The time that the present work has taken so far, or 0."""
         return self._queue.busy_s
 
-    def run(
+    def run[T](
         self, work: Callable[[], T], after: Callable[[], None] | None = None
     ) -> asyncio.Future[T]:
         """Runs `work` in the thread. Cancelling the future does not stop it.

@@ -213,14 +213,14 @@ def _record_of(record: Mapping[str, str], lock: Mapping[str, str]) -> Record:
         try:
             fields = json.loads(value)
             holder = Holder(str(fields["session"]), b64decode(fields["data"]), None)
-        except (KeyError, TypeError, ValueError):
+        except KeyError, TypeError, ValueError:
             holder = Holder("unknown", value, None)
     value = b64decode(record.get("value", ""))
     try:
         fields = json.loads(value)
         breadcrumb = None if fields["data"] is None else b64decode(fields["data"])
         return Record(str(fields["stamp"]), holder, breadcrumb, int(fields["version"]))
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return Record("", holder, value)
 
 

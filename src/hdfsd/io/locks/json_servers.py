@@ -210,7 +210,7 @@ def _seconds_in(retry_after: str) -> float:
         if retry_after.strip().isdecimal():
             return float(retry_after)
         return parsedate_to_datetime(retry_after).timestamp() - time.time()
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return 0
 
 
@@ -222,6 +222,6 @@ def _address_of(url: str) -> Address:
 def _object_in(content: bytes) -> Mapping[str, Any]:
     try:
         found = json.loads(content)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         found = None
     return found if isinstance(found, dict) else {"message": content.decode(errors="replace")}

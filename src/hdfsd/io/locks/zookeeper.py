@@ -258,7 +258,7 @@ class ZooKeeperCoordination(ElectionZnodes):
         transaction.create(self._lock_path, data, acl=self._own_acl, ephemeral=True)
         try:
             await self._commit(transaction, self._lock_path, "d")
-        except (zk.BadVersionError, zk.NoNodeError):
+        except zk.BadVersionError, zk.NoNodeError:
             return False
         self._update_acl()
         return True

@@ -159,6 +159,6 @@ def evidence_of(pid: int) -> Evidence | None:
             fields = stat.rpartition(") ")[2].split()
             states += fields[0]
             ticks += int(fields[11]) + int(fields[12])
-    except (OSError, ValueError, IndexError):
+    except OSError, ValueError, IndexError:
         return None
     return Evidence(states, ticks * 1000 // TICKS_PER_S)

@@ -15,7 +15,7 @@ import time
 from collections.abc import Callable
 from multiprocessing.connection import Connection
 from pathlib import Path
-from typing import NamedTuple, TypeVar, cast
+from typing import NamedTuple, cast
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.io.child_module import raise_oom_score
@@ -28,7 +28,6 @@ RESERVED_SHARE = 0.25
 
 Progress = Callable[[str, int, int], None]
 """A function that takes the title of a step, the amount done, and the total or 0 if unknown."""
-T = TypeVar("T")
 
 
 class ChildStopped(HdfsdError):
@@ -64,7 +63,7 @@ def _sizes_of(pid: int | str) -> dict[str, int]:
     return {name: int(kib) * 1024 for name, kib in re.findall(r"(\w+):\s+(\d+) kB", status)}
 
 
-def run_limited(work: Callable[[Progress], T], limit_bytes: int, progress: Progress) -> T:
+def run_limited[T](work: Callable[[Progress], T], limit_bytes: int, progress: Progress) -> T:
     """Runs `work` in a child and returns its result. Raises ChildStopped if the child grows by
     more than `limit_bytes`, if free memory runs short, or if the child fails."""
     context = multiprocessing.get_context("fork")

@@ -53,7 +53,7 @@ def parse_overrides(text: str) -> Mapping[str, tuple[str, ...]]:
 def _ask(user: str) -> tuple[str, ...]:
     try:
         primary = pwd.getpwnam(user).pw_gid
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         return ()  # The name is unknown, or invalid because it has a zero byte.
     names = []
     for gid in _group_ids(user, primary):

@@ -257,10 +257,10 @@ def copy_cache(source: str, target: str) -> None:
     ffi, lib = _loaded()
     old, new, client = (ffi.new("void **") for _ in range(3))
     with _library_context() as context, ExitStack() as stack:
-        for name, cache in ((source, old), (target, new)):
-            if context is None or lib.krb5_cc_resolve(context, name.encode(), cache):
+        for name, opened in ((source, old), (target, new)):
+            if context is None or lib.krb5_cc_resolve(context, name.encode(), opened):
                 return
-            stack.callback(lib.krb5_cc_close, context, cache[0])
+            stack.callback(lib.krb5_cc_close, context, opened[0])
         if not lib.krb5_cc_get_principal(context, old[0], client):
             stack.callback(lib.krb5_free_principal, context, client[0])
             lib.krb5_cc_initialize(context, new[0], client[0])

@@ -88,7 +88,7 @@ def _ips_of(host: str) -> list[str]:
     """Asks the resolver once for each host, because the callers may run in an event loop."""
     try:
         return all_ips(host)
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return []
 
 

@@ -18,7 +18,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import TypeVar
 
 from hdfsd.base.errors import IOFault, StorageError
 from hdfsd.base.storage.directory_sync import sync_directory
@@ -34,7 +33,6 @@ RESTORED_ENDING = ".restored"
 """The ending of the file beside a restored store that has the keyring's `first_version`."""
 STATUS_S = 1.0
 """The wait for the status, which a page must show even while the file system hangs."""
-T = TypeVar("T")
 
 
 class KeyFile:
@@ -56,14 +54,14 @@ class KeyFile:
         except IOFault as error:
             raise StorageError(error.message) from error
 
-    async def read(self, work: Callable[[Keyring], T]) -> T:
+    async def read[T](self, work: Callable[[Keyring], T]) -> T:
         def run() -> T:
             with self._reported():
                 return work(self._current())
 
         return await asyncio.to_thread(run)
 
-    async def change(self, work: Callable[[Keyring], tuple[Keyring, T]]) -> T:
+    async def change[T](self, work: Callable[[Keyring], tuple[Keyring, T]]) -> T:
         def run() -> T:
             with self._reported(), self._locked():
                 keyring = self._current(trust_mark=False)

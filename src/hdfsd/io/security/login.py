@@ -138,7 +138,7 @@ class RealLogin:
         """Returns the user name that a server most likely gives a principal."""
         try:
             return self.short_name(principal) if principal else ""
-        except (NoMatchingRule, ConfigError):  # The server's rules decide, and they may differ.
+        except NoMatchingRule, ConfigError:  # The server's rules decide, and they may differ.
             return principal.partition("@")[0].partition("/")[0]
 
     def short_name(self, principal: str) -> str:

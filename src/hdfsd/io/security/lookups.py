@@ -5,13 +5,9 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Hashable
 from contextlib import suppress
-from typing import Generic, TypeVar
 
 from hdfsd.base.last_good import Fetched
 from hdfsd.io.renewals import Renewed
-
-K = TypeVar("K", bound=Hashable)
-V = TypeVar("V")
 
 TURN_S = 0.5
 """The longest wait for a turn. The lookups ahead probably hang, so the next one starts beside
@@ -20,7 +16,7 @@ THREADS_MAX = 256
 """The limit for all lookups together, including those that hang."""
 
 
-class Lookups(Generic[K, V]):
+class Lookups[K: Hashable, V]:
     """The lookups in one service, whose health `io.renewals` reports. No answer is kept."""
 
     def __init__(self, service: str, ask: Callable[[K], V], turns: int) -> None:

@@ -104,7 +104,7 @@ class CachedTickets:
             trial = _Ticket()
             try:
                 log_in(owner, trial.cache, lambda: self._left_s() * 1000)
-            except (KerberosFailed, ConnectFailed):
+            except KerberosFailed, ConnectFailed:
                 if not self._left_s():
                     raise
                 return _without_keys(self._cache, _LOG_IN)

@@ -8,7 +8,7 @@ import ssl
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from kazoo import exceptions as zk
 from kazoo.client import KazooClient, TransactionRequest
@@ -25,7 +25,6 @@ from hdfsd.protocol.security.znode_access import is_closed
 
 log = logging.getLogger(__name__)
 
-T = TypeVar("T")
 
 KAZOO_LOG = logging.getLogger("kazoo.znodes")
 KAZOO_LOG.setLevel(logging.WARNING)  # Commands should not print kazoo's messages about connecting.
@@ -166,7 +165,7 @@ class ZooKeeperZnodes(ZooKeeperSession):
 
         return await self._repeated(read)
 
-    async def _repeated(self, attempt: Callable[[], Awaitable[T]]) -> T:
+    async def _repeated[T](self, attempt: Callable[[], Awaitable[T]]) -> T:
         """Repeats an idempotent operation until there is an answer or the time is up."""
         loop = asyncio.get_running_loop()
         end_s = loop.time() + self._patience_ms / 1000

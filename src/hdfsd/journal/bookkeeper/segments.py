@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from heapq import nsmallest
-from typing import TypeVar
 
 from google.protobuf import text_format
 
@@ -21,8 +20,6 @@ from hdfsd.protocol.wire.storage_info import from_namespace_message, namespace_m
 OPEN_PREFIX, CLOSED_PREFIX = "inprogress_", "edits_"
 JOURNAL_LAYOUT = -1
 _CLOSED_LENGTH = len(CLOSED_PREFIX) + 2 * 18 + 1
-
-M = TypeVar("M", bound=Message)
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,7 +134,7 @@ def _text(message: Message) -> bytes:
     return text_format.MessageToString(message).encode()
 
 
-def _parse(data: bytes, into: M, where: str) -> M:
+def _parse[M: Message](data: bytes, into: M, where: str) -> M:
     try:
         text_format.Parse(data, into)
     except (text_format.ParseError, UnicodeDecodeError) as error:

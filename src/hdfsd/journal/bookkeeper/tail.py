@@ -11,16 +11,13 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from typing import Generic, TypeVar
 
 from hdfsd.base.errors import ensure
 from hdfsd.journal.bookkeeper.quorums import Quorums, write_set
 
-T = TypeVar("T")
-
 
 @dataclass(slots=True)
-class PendingEntry(Generic[T]):
+class PendingEntry[T]:
     entry_id: int
     packet: bytes
     owner: T
@@ -28,7 +25,7 @@ class PendingEntry(Generic[T]):
     """The bookies that have acknowledged the entry."""
 
 
-class Tail(Generic[T]):
+class Tail[T]:
     def __init__(self, quorums: Quorums, ensemble: tuple[str, ...], last_confirmed: int) -> None:
         self.quorums = quorums
         self.ensemble = ensemble

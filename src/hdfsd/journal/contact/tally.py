@@ -5,15 +5,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence, Set
 from enum import Enum
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from hdfsd.base.errors import QuorumLost
 from hdfsd.base.ids import NodeId, TxId
 from hdfsd.journal.history import eras
 from hdfsd.journal.history.lineage import UNKNOWN, Lineage, diverged, newest_lineage
 from hdfsd.journal.rules.voters import Voters, majority
-
-T = TypeVar("T")
 
 
 def committed(acked: Sequence[TxId]) -> TxId:
@@ -33,7 +31,7 @@ def credible_committed(claims: Sequence[int], end_txid: int, needed: int) -> TxI
     return TxId(max(consistent if len(consistent) >= needed else claims, default=0))
 
 
-def outvoted(pasts: Mapping[T, tuple[int | None, Lineage]]) -> list[T]:
+def outvoted[T](pasts: Mapping[T, tuple[int | None, Lineage]]) -> list[T]:
     """Returns the journals whose era or lineage differs from that of the others (Q8, Q9)."""
     found = eras.outvoted({journal: era for journal, (era, _) in pasts.items()})
     return found + diverged({j: lineage for j, (_, lineage) in pasts.items() if j not in found})
@@ -54,7 +52,7 @@ class VoteResult(Enum):
     LOST = "lost"
 
 
-class Tally(Generic[T]):
+class Tally[T]:
     """The answers of a set of journals to one request: each answers or fails once, unless its
     failure is forgotten."""
 

@@ -57,7 +57,6 @@ _PACKED_BLOCK = struct.Struct(">qqq")
 _I64_MIN, _I64_MAX = -(1 << 63), (1 << 63) - 1
 
 T = TypeVar("T")
-M = TypeVar("M", bound=Message)
 Read = Callable[[bytes, int], tuple[T, int]]
 Write = Callable[[T], bytes]
 
@@ -220,7 +219,7 @@ def write_acl_list(value: tuple[AclEntry, ...]) -> bytes:
     return b"".join(out)
 
 
-def _parse(kind: type[M], raw: bytes) -> M:
+def _parse[M: Message](kind: type[M], raw: bytes) -> M:
     # Parses a message and checks its strings and required fields, which protobuf's parser does not
     # do.
     message = kind.FromString(raw)

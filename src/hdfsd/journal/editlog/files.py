@@ -10,11 +10,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import TypeVar
 
 from hdfsd.base.ids import TxId
 
-T = TypeVar("T")
 TXID_MAX = (1 << 63) - 1
 _DASH, _END = slice(25, -19), slice(26, None)
 """The places of the dash and of the last txid in the name of a finalized segment."""
@@ -105,7 +103,7 @@ def segments_in(names: Iterable[str], since_txid: int = 0) -> list[SegmentFile]:
     return [one for one in found if one.last_txid is None or one.last_txid >= since_txid]
 
 
-def longest_copies(segments: Iterable[tuple[SegmentFile, T]]) -> list[tuple[SegmentFile, T]]:
+def longest_copies[T](segments: Iterable[tuple[SegmentFile, T]]) -> list[tuple[SegmentFile, T]]:
     """Returns the copy of each segment that has the most transactions, in order, each with its
     associated value.
 

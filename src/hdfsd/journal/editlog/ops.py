@@ -19,13 +19,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import MISSING, dataclass, field, fields
-from typing import Any, ClassVar, NamedTuple, TypeVar, cast, dataclass_transform
+from typing import Any, ClassVar, NamedTuple, cast, dataclass_transform
 
 from hdfsd.base.ids import Block
 from hdfsd.base.tokens import DelegationKey as DelegationKey
 from hdfsd.base.tokens import DelegationTokenIdentifier as DelegationTokenIdentifier
-
-T = TypeVar("T")
 
 NO_CLIENT_ID = b""
 NO_CALL_ID = -2
@@ -142,7 +140,7 @@ def _field(type_name: str, tag: str = "", *, default: Any = MISSING, **options: 
 
 
 @dataclass_transform(frozen_default=True, field_specifiers=(_field,))
-def _op(
+def _op[T](
     opcode: int, name: str, *, xml_length: bool = False, xml_order: str = ""
 ) -> Callable[[type[T]], type[T]]:
     """Declares an op. With `xml_length`, its XML begins with Hadoop's unused LENGTH element.

@@ -89,7 +89,7 @@ def receipt_in(op: EditOp) -> Receipt | None:
     try:
         client_id, reply = bytes.fromhex(token.renewer), a2b_base64(token.real_user)
         outcome = _OUTCOMES[token.master_key_id]
-    except (ValueError, KeyError):
+    except ValueError, KeyError:
         return None  # For Hadoop, this is a valid edit all the same.
     return Receipt(client_id, token.sequence_number, token.max_date, outcome, reply)
 

@@ -17,14 +17,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping
-from typing import TypeVar
 
 from hdfsd.base.ids import ERA_BITS, Epoch, era_of, next_era
 from hdfsd.journal.rules.writer_state import MOVED_EPOCH
 from hdfsd.protocol.wire.attachments import details_in
 from hdfsd.protocol.wire.messages import Message
-
-K = TypeVar("K")
 
 ERA = "era"
 """The detail of a JournalNode's answer that names its era. In a request for a new epoch, it names
@@ -80,7 +77,7 @@ def may_promise(promised: Epoch, epoch: Epoch, proposal: Message | None = None) 
     return proposal is not None and (epoch == first_epoch(promised) or era_in(proposal) == own)
 
 
-def outvoted(eras: Mapping[K, int | None]) -> list[K]:
+def outvoted[K](eras: Mapping[K, int | None]) -> list[K]:
     """Returns the journals whose era is not the most frequent one. The higher era wins a tie."""
     counts = Counter(era for era in eras.values() if era is not None)
     leading = max(counts, key=lambda era: (counts[era], era), default=None)

@@ -34,14 +34,12 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property, lru_cache
 from itertools import takewhile
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from hdfsd.base.errors import CorruptData, IllegalArgument
 from hdfsd.base.ids import era_of
-from hdfsd.protocol.wire.attachments import M, field_in, with_field
+from hdfsd.protocol.wire.attachments import field_in, with_field
 from hdfsd.protocol.wire.messages import Message
-
-K = TypeVar("K")
 
 LINEAGE_FILE = "hdfsd-lineage"
 """The name of the file in `current` of a journal or a name directory. Hadoop ignores it."""
@@ -280,7 +278,7 @@ def _recovered_otherwise(one: Lineage, other: Lineage) -> str:
     return ""
 
 
-def diverged(lineages: Mapping[K, Lineage]) -> list[K]:
+def diverged[K](lineages: Mapping[K, Lineage]) -> list[K]:
     """Returns the copies that must be left out, so that the others agree. The copy that contradicts
     the most others is left out first. In a tie, that is one that is marked as diverged, and
     otherwise the one with the lower epoch."""
@@ -318,7 +316,7 @@ def foreign_timeline(own: Lineage, journal: Lineage, *, is_continued: bool) -> T
     return written if is_foreign else None
 
 
-def with_lineage(message: M, lineage: Lineage) -> M:
+def with_lineage[M: Message](message: M, lineage: Lineage) -> M:
     return with_field(message, "lineage", lineage.encoded) if lineage else message
 
 

@@ -47,7 +47,7 @@ TAILING_OFF = (
     " RPC. Please enable it via dfs.ha.tail-edits.in-progress"
 )
 
-Waits = Generator[Callable[[], Awaitable[Any]], Any, None]
+Waits = Generator[Callable[[], Awaitable[Any]], Any]
 """Work that usually finishes without waiting, and so needs no task. If it must wait, it yields an
 async function, and is sent that function's result."""
 

@@ -186,7 +186,7 @@ class Peer:
             raise JournalNotFormatted(f"{self.address}: the journal is not formatted")
         return StorageInfo(NAMENODE_LAYOUT_VERSION, namespace_id, ctime.resultCTime, match[2])
 
-    async def _ask(self, method: str, kind: type[Message]) -> Any:
+    async def _ask(self, method: str, kind: Callable[..., Message]) -> Any:
         request = kind(jid=self._jid())
         return await self._quorum.call(method, request, deadline_ms=self._timeout_ms)
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable
 from functools import partial
-from typing import TypeVar
 
 from hdfsd.base.errors import HdfsdError, InvariantBroken, IOFault, RemoteFault
 from hdfsd.base.ids import INVALID_TXID, TxId
@@ -34,9 +33,6 @@ from hdfsd.protocol.wire.attachments import NAMESPACE, details_in
 from hdfsd.protocol.wire.integers import uint64
 from hdfsd.protocol.wire.messages import Message, hdfs_server, qjournal
 from hdfsd.protocol.wire.storage_info import storage_message
-
-T = TypeVar("T")
-M = TypeVar("M", bound=Message)
 
 IN_ORDER_MARK = b"\xc0\x3e\x01"
 """These bytes are field 1000 with the value 1, which Hadoop's writer ignores. They tell hdfsd's
@@ -278,18 +274,18 @@ class JournalService:
         self._node.journal(journal_id.identifier).submit(method, request, call)
         return DEFERRED
 
-    def _ask(
+    def _ask[M: Message](
         self, journal_id: qjournal.JournalIdProto, answer: Callable[[HostedJournal], M]
     ) -> M | Awaitable[M]:
         journal = self._node.journal(journal_id.identifier)
         return answer(journal) if journal.is_open else _open_and_ask(journal, answer)
 
 
-def _with_record(journal: HostedJournal, reply: M) -> M:
+def _with_record[M: Message](journal: HostedJournal, reply: M) -> M:
     return with_identity(attach(reply, journal.acceptor.state.membership), journal.identity)
 
 
-def _with_past(journal: HostedJournal, reply: M, details: dict[str, object]) -> M:
+def _with_past[M: Message](journal: HostedJournal, reply: M, details: dict[str, object]) -> M:
     """Adds the era and the lineage, by which the caller compares the journals (Q8, Q9)."""
     state = journal.acceptor.state
     if (era := reported_era(state.promised)) is not None:
@@ -297,10 +293,10 @@ def _with_past(journal: HostedJournal, reply: M, details: dict[str, object]) -> 
     return with_lineage(attach(_with_record(journal, reply), None, details), state.lineage)
 
 
-async def _open_and_ask(journal: HostedJournal, answer: Callable[[HostedJournal], T]) -> T:
+async def _open_and_ask[T](journal: HostedJournal, answer: Callable[[HostedJournal], T]) -> T:
     try:
         await journal.open()
-    except (RemoteFault, InvariantBroken):
+    except RemoteFault, InvariantBroken:
         raise
     except (HdfsdError, OSError) as error:
         raise IOFault(f"{error} ; journal id: {journal.journal_id}") from error

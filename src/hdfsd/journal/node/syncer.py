@@ -12,7 +12,7 @@ import logging
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.errors import HdfsdError, IOFault, LinkError, OtherCluster
 from hdfsd.base.ids import INVALID_TXID, Address, StorageInfo, TxId
@@ -37,8 +37,6 @@ RETURN_CHECK_MS = 500
 """The pause between attempts to connect to an absent peer, and the time limit of each."""
 FULL_ROUND_EVERY = 720
 """The number of rounds after which the old segments are compared again; a day by default."""
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,7 +129,7 @@ class JournalSyncer:
         journal = self._node.journal(self.journal_id)
         try:
             await journal.open()
-        except (HdfsdError, OSError):
+        except HdfsdError, OSError:
             return False  # `open` has already logged the error.
         if catchup.awaits_first_writer(journal.acceptor.state):
             return False
@@ -341,7 +339,7 @@ class JournalSyncer:
             self._last_logged[what] = text
             log.log(level, "%s", text)
 
-    async def _ask_all(
+    async def _ask_all[T](
         self,
         journal: HostedJournal,
         peers: Mapping[Address, Peer],

@@ -14,7 +14,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.config.nameservices import USUAL_JOURNAL_SIZE, JournalAddress
 from hdfsd.base.config.settings.namenode import QuorumSettings
@@ -45,7 +45,6 @@ from hdfsd.protocol.wire.messages import qjournal
 
 log = logging.getLogger(__name__)
 
-T = TypeVar("T")
 LAST_RECORDS_MS = 1_000
 """How long a command waits for the remaining journals, one of which may know newer members."""
 
@@ -145,7 +144,7 @@ class JournalChannels:
         channel.lineage = lambda: self.lineage
         return channel
 
-    async def following(self, read: Callable[[], Awaitable[T]]) -> T:
+    async def following[T](self, read: Callable[[], Awaitable[T]]) -> T:
         """Returns the result of `read` from the current JournalNodes. If an answer reveals a newer
         membership record than the one in use, switches to it and calls `read` again (M6)."""
         while True:
@@ -161,7 +160,7 @@ class JournalChannels:
             self.nodes.followers += 1
             try:
                 result = await read()
-            except (QuorumLost, CorruptData, RemoteFault, LinkError):
+            except QuorumLost, CorruptData, RemoteFault, LinkError:
                 if not self.nodes.is_outdated and used is self.nodes.membership:
                     raise
             else:

@@ -74,7 +74,7 @@ class SegmentStream:
                     break
                 pieces.append(run.data)
                 count, size = count + run.count, size + len(run.data)
-        except (LinkError, CorruptData):
+        except LinkError, CorruptData:
             if not count:
                 raise
         return Run(since_txid, count, b"".join(pieces)) if count else None

@@ -25,7 +25,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.errors import (
     IOFault,
@@ -60,7 +60,6 @@ JOINING_MS = 10_000
 JOINING_DIVISOR = 12
 """A new JournalNode gets `dfs.qjournal.get-journal-state.timeout.ms` divided by this number for its
 first answer, if that is longer than JOINING_MS."""
-T = TypeVar("T")
 Roll = Callable[[], Awaitable[object]]
 
 
@@ -109,7 +108,7 @@ class _Change:
         if self._wait is not None:
             self._wait.cancel()
 
-    async def _unless_stopped(self, work: Awaitable[T]) -> T:
+    async def _unless_stopped[T](self, work: Awaitable[T]) -> T:
         """Awaits `work`, which must be safe to abandon. Raises IOFault if `stop` is called before
         it ends."""
         self._wait = wait = asyncio.ensure_future(work)

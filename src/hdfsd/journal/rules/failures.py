@@ -7,13 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from enum import Enum, auto
-from typing import Self, TypeVar
+from typing import Self
 
 from hdfsd.base.errors import QuorumLost, RemoteFault
 from hdfsd.base.ids import NodeId
 from hdfsd.journal.rules.members import OUTDATED
-
-K = TypeVar("K")
 
 ALREADY_PROMISED = "<= last promise"
 """The part of a JournalNode's refusal of newEpoch that Hadoop's has too."""
@@ -66,6 +64,6 @@ def failure_of(error: BaseException | None) -> str:
     return Refused(str(error)) if isinstance(error, RemoteFault) else str(error or "cancelled")
 
 
-def refusers(reasons: Mapping[K, str], *kinds: Refusal) -> list[K]:
+def refusers[K](reasons: Mapping[K, str], *kinds: Refusal) -> list[K]:
     """Returns the journals that have sent one of these kinds of refusals."""
     return [one for one, why in reasons.items() if isinstance(why, Refused) and why.kind in kinds]

@@ -6,7 +6,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.config.nameservices import JOURNAL_SIZE_MAX
 from hdfsd.base.errors import IllegalArgument
@@ -21,8 +21,6 @@ from hdfsd.protocol.wire.attachments import (
     with_json,
 )
 from hdfsd.protocol.wire.messages import Message
-
-M = TypeVar("M", bound=Message)
 
 WRITER_SILENCE = "writer_silent_ms"
 """The detail of an answer to isFormatted or newEpoch that says how long the journal has not heard a
@@ -182,7 +180,9 @@ def newest(*records: Membership | None) -> Membership | None:
     return max(filter(None, records), key=lambda record: record.rank, default=None)
 
 
-def attach(message: M, record: Membership | None, details: Mapping[str, Any] | None = None) -> M:
+def attach[M: Message](
+    message: M, record: Membership | None, details: Mapping[str, Any] | None = None
+) -> M:
     """Adds a membership record and details to a message, and returns the message. Details are named
     values in a field that Hadoop ignores. A record of version 0 is left out."""
     if record is not None and record.version:
@@ -208,7 +208,7 @@ SOURCE_PARAMETER = "source"
 """The parameter of a recovery's URL with the identity of the JournalNode that has the copy."""
 
 
-def with_identity(message: M, identity: str) -> M:
+def with_identity[M: Message](message: M, identity: str) -> M:
     """Adds the identity of the JournalNode to its answer, and returns the answer."""
     if identity:
         with_field(message, "identity", identity.encode())
@@ -220,7 +220,7 @@ def identity_in(answer: Message) -> str:
     return (field_in(answer, "identity") or b"").decode(errors="replace")
 
 
-def with_size(message: M, size: JournalSize | None) -> M:
+def with_size[M: Message](message: M, size: JournalSize | None) -> M:
     if size is not None:
         with_json(message, "size", {"stored": size.stored, "declared": size.declared})
     return message

@@ -12,12 +12,9 @@ from collections import deque
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from enum import Enum
-from typing import Generic, TypeVar
 
 from hdfsd.base.errors import ensure
 from hdfsd.base.ids import Epoch, TxId
-
-T = TypeVar("T")
 
 
 class Phase(Enum):
@@ -66,7 +63,7 @@ def segment_to_recover(newest_segments: Iterable[TxId | None]) -> TxId | None:
 
 
 @dataclass(slots=True)
-class PendingBatch(Generic[T]):
+class PendingBatch[T]:
     """A batch that waits for its majority; `waiter` belongs to the driver."""
 
     first_txid: TxId
@@ -74,7 +71,7 @@ class PendingBatch(Generic[T]):
     waiter: T
 
 
-class WriterState(Generic[T]):
+class WriterState[T]:
     """The phase and the txids of a writer, which determine what it may do next."""
 
     def __init__(self) -> None:

@@ -153,7 +153,7 @@ class DirectoryReader:
                 Read(f"{current}/{segment.name}", 0, 1),
             )
             self._check_namespace(version)
-        except (FileNotFoundError, StorageError, CorruptData):
+        except FileNotFoundError, StorageError, CorruptData:
             return None
         except OSError as error:
             raise self._unreadable(str(error)) from error

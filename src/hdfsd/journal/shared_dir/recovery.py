@@ -102,7 +102,7 @@ async def close_unfinished(
                     f"{missing}{_damage_of(found)}: no segment is changed; see what is left with"
                     " `hdfsd journal verify` and `oev -r`",
                 )
-        except (FileNotFoundError, FileExistsError):
+        except FileNotFoundError, FileExistsError:
             if is_over:
                 raise
         await asyncio.sleep(AGAIN_MS / 1000)

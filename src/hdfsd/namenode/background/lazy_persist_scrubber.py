@@ -37,7 +37,7 @@ async def scrub_regularly(state: NameNodeState, clock: Clock, interval_ms: int) 
         await run_in_steps(scrub(state, clock), state, Priority.HOUSEKEEPING)
 
 
-def scrub(state: NameNodeState, clock: Clock) -> Generator[None, None, None]:
+def scrub(state: NameNodeState, clock: Clock) -> Generator[None]:
     """Deletes the lost files in steps. In safe mode, replicas may not have been reported yet."""
     ns = state.namespace
     if all(layout.storage_policy_id != LAZY_PERSIST_ID for layout in ns.layouts):

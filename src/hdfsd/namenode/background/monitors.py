@@ -83,7 +83,7 @@ class Monitors:
         jobs = [*state.blocks.jobs(), Job(Priority.HOUSEKEEPING, self._end_round)]
         await run_rounds(jobs, interval_s, state, self._clock)
 
-    def _end_round(self, now_ms: int) -> Generator[None, None, None]:
+    def _end_round(self, now_ms: int) -> Generator[None]:
         log_events(self._state, now_ms)
         self._log_future_replicas()
         yield from self._state.forget_expired_calls(now_ms)
@@ -148,7 +148,7 @@ class Monitors:
         steps = steps_while(lambda: not self._state.blocks.safe_mode.active, self._recover_leases())
         await run_in_steps(steps, self._state, Priority.REPAIR)
 
-    def _recover_leases(self) -> Generator[None, None, None]:
+    def _recover_leases(self) -> Generator[None]:
         namespace, blocks = self._state.namespace, self._state.blocks
         self._has_wanted_reports = False
         for inode_id in mutate.files_in_recovery(namespace):

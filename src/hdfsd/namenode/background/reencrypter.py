@@ -7,7 +7,6 @@ import asyncio
 import logging
 from collections.abc import Generator, Sequence
 from contextlib import suppress
-from typing import TypeVar
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.ports.clock import Clock
@@ -22,7 +21,6 @@ from hdfsd.namenode.state.state import NameNodeState
 log = logging.getLogger(__name__)
 
 POLL_S = 0.5
-T = TypeVar("T")
 
 
 class Reencrypter:
@@ -133,7 +131,7 @@ class Reencrypter:
         while edits is not None and edits.durable_txid < last_txid:  # noqa: ASYNC110 - no event
             await asyncio.sleep(0.01)
 
-    async def _throttled(self, work: Generator[None, None, T], share: float) -> T:
+    async def _throttled[T](self, work: Generator[None, None, T], share: float) -> T:
         """Runs work in steps, and then pauses so that it has taken only its share of the time."""
         began_ms = self._clock.now_ms()
         value = await run_in_steps(work, self._state, Priority.HOUSEKEEPING)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 from hdfsd.base.config.settings.backup import BackupSettings
 from hdfsd.base.errors import LinkError
@@ -19,7 +18,6 @@ from hdfsd.namenode.secondary.primary import PrimaryNameNode
 log = logging.getLogger(__name__)
 
 RETRY_S = 1.0
-T = TypeVar("T")
 
 
 class NameNodeLink:
@@ -49,7 +47,7 @@ class NameNodeLink:
         """Registers with the NameNode. Raises Rejected."""
         await self._persist(lambda: self.registration.register(namespace))
 
-    async def _persist(self, attempt: Callable[[], Awaitable[T]]) -> T:
+    async def _persist[T](self, attempt: Callable[[], Awaitable[T]]) -> T:
         absence = Absence()
         while True:
             try:

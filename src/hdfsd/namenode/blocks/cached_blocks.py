@@ -103,7 +103,7 @@ class CachedBlocks:
 
     # --- what should be cached ---
 
-    def assign(self, wanted: Mapping[BlockId, int]) -> Generator[None, None, None]:
+    def assign(self, wanted: Mapping[BlockId, int]) -> Generator[None]:
         """Chooses DataNodes so that each block gets its number of cached replicas, and others are
         released. `wanted` must not change meanwhile. A newer call ends an older one."""
         self._rounds += 1

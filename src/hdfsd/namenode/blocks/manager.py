@@ -199,19 +199,19 @@ class BlockManager:
             Job(Priority.REPAIR, lambda now_ms: self._order(copies.schedule(now_ms))),
         ]
 
-    def tick(self, now_ms: int) -> Generator[None, None, None]:
+    def tick(self, now_ms: int) -> Generator[None]:
         """Runs all jobs one after the other, for callers without a scheduler."""
         for job in self.jobs():
             yield from job.steps(now_ms)
 
-    def _check_liveness(self, now_ms: int) -> Generator[None, None, None]:
+    def _check_liveness(self, now_ms: int) -> Generator[None]:
         self.datanodes.now_ms = now_ms
         while not self.safe_mode.is_startup and not self.losses.remove_dead_nodes(now_ms):
             yield
         self.lifecycle.check_safe_mode(now_ms)
         self.recoveries.reassign_recoveries(now_ms)
 
-    def _remove_lost_replicas(self) -> Generator[None, None, None]:
+    def _remove_lost_replicas(self) -> Generator[None]:
         """Ends when the map has no lost replicas. Several callers share the steps."""
         while True:
             self.losses.storages += self.decommission.abandoned
@@ -224,7 +224,7 @@ class BlockManager:
                 return
             yield
 
-    def _check_decommission(self, now_ms: int) -> Generator[None, None, None]:
+    def _check_decommission(self, now_ms: int) -> Generator[None]:
         """No step runs while lost replicas still count, because they could let a node leave."""
         if self.safe_mode.is_startup:
             return
@@ -233,25 +233,25 @@ class BlockManager:
             yield
             yield from self._remove_lost_replicas()
 
-    def _tidy_deletions(self, now_ms: int) -> Generator[None, None, None]:
+    def _tidy_deletions(self, now_ms: int) -> Generator[None]:
         yield from self.redundancy.removals.free_cancelled_deletions()
         yield from self._late_deletions.order_again(now_ms)
 
-    def _find_misplaced(self, now_ms: int) -> Generator[None, None, None]:
+    def _find_misplaced(self, now_ms: int) -> Generator[None]:
         yield from self.redundancy.rescan_after_topology_change()
 
-    def _check_progress(self, now_ms: int) -> Generator[None, None, None]:
+    def _check_progress(self, now_ms: int) -> Generator[None]:
         self._survey.check(now_ms)
         self.slow.collect(now_ms)
         self.reconciler.mark_unfinished_units(is_active=self.lifecycle.sends_commands)
         while self.lifecycle.sends_commands and not self.redundancy.expire_pending(now_ms):
             yield
 
-    def _find_deletions(self, now_ms: int) -> Generator[None, None, None]:
+    def _find_deletions(self, now_ms: int) -> Generator[None]:
         if self.lifecycle.sends_commands:
             self.lifecycle.find_dropped_deletions(now_ms)
             yield from self._order(self.reconciler.delete_abandoned_replicas())
             yield from self.redundancy.rescan_postponed()
 
-    def _order(self, steps: Iterator[None]) -> Generator[None, None, None]:
+    def _order(self, steps: Iterator[None]) -> Generator[None]:
         return steps_while(lambda: self.lifecycle.sends_commands, steps)

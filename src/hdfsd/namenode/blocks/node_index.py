@@ -8,9 +8,8 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
-N = TypeVar("N")
 ROOMY_BYTES = 128 << 20
 """The default block size. DataNodes with this much room on a storage type are listed a second time,
 so that a type whose storages are nearly all full costs no search."""
@@ -28,7 +27,7 @@ class Entry(NamedTuple):
     volumes: int
 
 
-class Pool(Generic[N]):
+class Pool[N]:
     """A list of DataNodes, sorted by rack."""
 
     def __init__(self) -> None:
@@ -82,7 +81,7 @@ class Pool(Generic[N]):
             yield nodes[position]
 
 
-class NodeIndex(Generic[N]):
+class NodeIndex[N]:
     """The live DataNodes in service."""
 
     def __init__(self) -> None:

@@ -111,7 +111,7 @@ class SafeMode:
             return True
         return False
 
-    def shorten_extension(self, now_ms: int) -> Generator[None, None, None]:
+    def shorten_extension(self, now_ms: int) -> Generator[None]:
         """Lets the next `check` end the extension if waiting can gain nothing. Runs in steps.
 
         The extension gives late DataNodes time to report, so that their replicas are not copied

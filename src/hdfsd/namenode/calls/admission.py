@@ -35,7 +35,7 @@ class Admission:
         try:
             async with asyncio.timeout(LOOK_UP_S):
                 return self.has_name is None or await in_thread(partial(self.has_name, ip))
-        except (TimeoutError, OSError, RuntimeError):
+        except TimeoutError, OSError, RuntimeError:
             return True
 
     async def check_name(self, registration: datanode.DatanodeRegistrationProto, ip: str) -> None:

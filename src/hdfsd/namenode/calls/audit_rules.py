@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
 from operator import attrgetter
-from typing import Any, TypeAlias
+from typing import Any
 
 from hdfsd.base.errors import AccessControl, RemoteFault
 from hdfsd.base.java.formats import duration_text, iso_date_text
@@ -26,14 +26,14 @@ from hdfsd.protocol.wire.messages import client_namenode, encryption
 from hdfsd.protocol.wire.methods import Audit
 from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, Method, declared_methods
 
-Entry: TypeAlias = tuple[bool, str, str | None, str | None, str]
+type Entry = tuple[bool, str, str | None, str | None, str]
 """The fields `allowed`, `cmd`, `src`, `dst` and `perm`. The paths are not escaped yet."""
-Rule: TypeAlias = Callable[[Any, Any, Namespace], Iterable[Entry]]
+type Rule = Callable[[Any, Any, Namespace], Iterable[Entry]]
 """A function that takes a request, its reply and the namespace after the call. The reply is None if
 access was denied."""
-_Lines: TypeAlias = Callable[[str, Any, Any, Namespace], Iterable[Entry]]
+type _Lines = Callable[[str, Any, Any, Namespace], Iterable[Entry]]
 """A rule that takes the declared command as its first argument."""
-_Text: TypeAlias = Callable[[Any], str | None]
+type _Text = Callable[[Any], str | None]
 
 _src, _path = attrgetter("src"), attrgetter("path")
 

@@ -19,7 +19,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial, wraps
 from inspect import iscoroutinefunction
-from typing import Any, Protocol, TypeVar, cast
+from typing import Any, Protocol, cast
 
 from hdfsd.base.errors import RemoteFault
 from hdfsd.base.twins import restated_in
@@ -39,11 +39,7 @@ class _Service(Protocol):
     _context: HandlerContext
 
 
-S = TypeVar("S", bound=_Service)
-H = TypeVar("H", bound=Callable[..., Any])
-
-
-def serves(protocol: str) -> Callable[[type[S]], type[S]]:
+def serves[S: _Service](protocol: str) -> Callable[[type[S]], type[S]]:
     """Decorates a class whose methods are handlers of a protocol, and adds their checks."""
 
     def decorate(service: type[S]) -> type[S]:
@@ -56,7 +52,7 @@ def serves(protocol: str) -> Callable[[type[S]], type[S]]:
 
 
 @restated_in("writes::handle")
-def with_checks(method: Method, handler: H) -> H:
+def with_checks[H: Callable[..., Any]](method: Method, handler: H) -> H:
     """Adds the checks of a method to a function of a service, a request and a call."""
     facts, response = method.facts, method.response
     is_cached, require = facts.memory is not Memory.NONE, _REQUIRE.get(facts.access)

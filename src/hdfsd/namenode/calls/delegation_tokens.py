@@ -135,7 +135,7 @@ class DelegationTokens:
                     next_scan_ms = context.clock.now_ms() + scan_interval_ms
                     await run_in_steps(self.remove_expired(), context.state, Priority.HOUSEKEEPING)
 
-    def remove_expired(self) -> Generator[None, None, None]:
+    def remove_expired(self) -> Generator[None]:
         """Cancels the expired tokens in steps."""
         context, now_ms = self._context, self._context.clock.wall_ms()
         expired, step = (

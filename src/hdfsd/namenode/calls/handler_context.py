@@ -4,7 +4,7 @@ Enforces P4."""
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Concatenate, ParamSpec, TypeVar, cast
+from typing import Concatenate, cast
 
 from hdfsd.base.errors import IOFault, NotReplicatedYet, RemoteFault, RetriableError, SafeModeFault
 from hdfsd.base.ids import Block, BlockId, GenStamp
@@ -27,9 +27,6 @@ from hdfsd.protocol.rpc.server import Call
 from hdfsd.protocol.wire.messages import Message, hdfs
 from hdfsd.protocol.wire.methods import Category, Memory, RetryClass
 
-R = TypeVar("R", bound=Message)
-A = TypeVar("A", bound=Message | None)
-P = ParamSpec("P")
 _JOURNALED = (Memory.JOURNAL, Memory.LEASE)
 
 
@@ -134,7 +131,7 @@ class HandlerContext:
         self.state.commit(ops, self.clock.now_ms(), receipt)
         call.is_logged = True
 
-    def change(
+    def change[**P](
         self,
         call: Call,
         decide: Callable[Concatenate[Namespace, RequestInfo, P], Sequence[EditOp]],
@@ -145,7 +142,7 @@ class HandlerContext:
         ops = decide(self.state.namespace, self.request(call), *arguments, **options)
         self.commit_call(call, ops)
 
-    def change_once(
+    def change_once[R: Message](
         self,
         call: Call,
         answer: R,
@@ -172,7 +169,7 @@ class HandlerContext:
             raise
         return self.conclude(call, answer)
 
-    def conclude(self, call: Call, reply: R) -> R:
+    def conclude[R: Message](self, call: Call, reply: R) -> R:
         """Keeps the reply for a repetition of the call. A call that has changed nothing is logged
         too, because its repetition might change something (P4)."""
         if call.is_repeated:
@@ -208,7 +205,7 @@ class HandlerContext:
             return None
         return Receipt(client_id, call.call_id, self.clock.wall_ms(), outcome, reply)
 
-    def remember(self, call: Call, answer: A) -> A:
+    def remember[A: Message | None](self, call: Call, answer: A) -> A:
         """Keeps the answer to a call in this NameNode's retry cache. None records only that the
         call was executed."""
         kept = None if answer is None else packed(answer)
@@ -216,7 +213,7 @@ class HandlerContext:
         self.state.retry.add(client_id, call.call_id, kept, self.clock.now_ms())
         return answer
 
-    def earlier(self, call: Call, rebuild: Callable[[], R] | None = None) -> R | None:
+    def earlier[R: Message](self, call: Call, rebuild: Callable[[], R] | None = None) -> R | None:
         """Returns the reply to this call, or raises its error, if it was executed before, here or
         on a previous active NameNode.
 

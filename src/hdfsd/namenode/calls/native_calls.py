@@ -282,6 +282,6 @@ def _has_room(ns: Namespace, directory: int, more: list[int], end: int | None) -
     use = Use(inodes, size, space, of_striped(striped))
     try:
         quota.verify(ns, directory, use, NO_ROW if end is None else end)
-    except (NSQuotaExceeded, DSQuotaExceeded, TypeQuotaExceeded):
+    except NSQuotaExceeded, DSQuotaExceeded, TypeQuotaExceeded:
         return False
     return True

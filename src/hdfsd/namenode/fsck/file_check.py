@@ -115,7 +115,7 @@ class FileCheck:
             self.text.append(".")
         return True
 
-    def run(self, found: Found) -> Generator[None, None, None]:
+    def run(self, found: Found) -> Generator[None]:
         """Checks a file in steps."""
         self.is_damaged = False
         ns, options, layout = self._ns, self._options, striping(self._ns, found.row)

@@ -28,7 +28,7 @@ from hdfsd.namenode.namespace.state.tree import Namespace
 INODES_PER_LINE = 1000
 
 
-Steps = Generator[str | None, None, None]
+Steps = Generator[str | None]
 """The steps of a report, between which other calls are answered. A step may yield the path of a
 damaged file, which is to be repaired before the next step."""
 

@@ -295,7 +295,7 @@ class Follower:
             try:
                 async with asyncio.timeout(MANIFESTS_MS / 1000):
                     last = max(last, await _recoverable_txid(self.reader, reached))
-            except (HdfsdError, OSError):
+            except HdfsdError, OSError:
                 return ""
         return describe_loss("the shared journal", last, reached) if last < reached else ""
 

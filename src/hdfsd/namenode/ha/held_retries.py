@@ -151,7 +151,7 @@ async def state_of_peer(peer: RpcClient) -> PeerState:
         status = await peer.call("getServiceStatus", request, deadline_ms=10 * ANSWER_MS)
     except DeadlineExceeded:
         return PeerState.UNKNOWN
-    except (ConnectFailed, OutcomeUnknown):
+    except ConnectFailed, OutcomeUnknown:
         return PeerState.GONE
     except HdfsdError:
         return PeerState.UNKNOWN

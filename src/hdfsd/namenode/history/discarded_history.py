@@ -65,7 +65,7 @@ def _reported_stamp(state: NameNodeState) -> int:
 
 def cut_grown_replicas(
     state: NameNodeState, now_ms: int, on_cut: Callable[[str], None]
-) -> Generator[None, None, None]:
+) -> Generator[None]:
     """Advances the recovery of each block whose replicas still contain appended bytes that a
     restore has discarded. `on_cut` gets the path of each file whose replicas have been cut to their
     length."""

@@ -7,7 +7,7 @@ section, so an image that loads is complete. The caller verifies the MD5 digest.
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Iterator
-from typing import Any, Literal, TypeVar, cast
+from typing import Any, Literal, cast
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import ROOT_INODE_ID, BlockId, GenStamp, InodeId, TxId
@@ -42,7 +42,6 @@ REQUIRED_SECTIONS = (sections.NS_INFO, sections.STRING_TABLE, sections.INODE, se
 
 
 Field = Literal["file", "directory", "symlink"]
-T = TypeVar("T")
 
 
 def load(
@@ -58,7 +57,7 @@ def load(
     return result_of(load_in_steps(data, namespace, where, repaired))
 
 
-def result_of(steps: Generator[object, None, T]) -> T:
+def result_of[T](steps: Generator[object, None, T]) -> T:
     """Runs stepwise work to its end without pausing, and returns its result."""
     while True:
         try:
@@ -255,7 +254,7 @@ class _InodeLoader:
         self.count = 0
         self._last_id = 0
 
-    def run(self) -> Generator[tuple[int, int], None, None]:
+    def run(self) -> Generator[tuple[int, int]]:
         records = self._records
         head = records.take(pb.INodeSection)
         self._last_id = head.lastInodeId
@@ -344,7 +343,7 @@ a cycle that keeps the whole image in memory."""
 
 def _load_directories(
     reader: ImageReader, snapshots: SnapshotLoader, inodes: int, step: int
-) -> Generator[tuple[int, int], None, None]:
+) -> Generator[tuple[int, int]]:
     records = reader.records(sections.INODE_DIR)
     while records:
         snapshots.directories(records, step)

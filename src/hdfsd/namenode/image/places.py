@@ -14,7 +14,7 @@ from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from hdfsd.namenode.image.repairs import Repairs, corrupt
 from hdfsd.namenode.namespace.state import inode_records
@@ -22,8 +22,6 @@ from hdfsd.namenode.namespace.state.tables.children import name_order
 from hdfsd.namenode.namespace.state.tables.inode import NO_ROW, ROOT, SYMLINK
 from hdfsd.namenode.namespace.state.tables.snapshot import CURRENT, NO_SNAPSHOT
 from hdfsd.namenode.namespace.state.tree import Namespace
-
-_Key = TypeVar("_Key", int, bytes)
 
 
 @dataclass(slots=True, eq=False)
@@ -288,7 +286,7 @@ def effective_ids(ids: Sequence[int]) -> list[int]:
     ]
 
 
-def _search(keys: Sequence[_Key], wanted: _Key) -> int:
+def _search[Key: (int, bytes)](keys: Sequence[Key], wanted: Key) -> int:
     """Returns the index at which Java's binary search ends. Unlike `bisect`, it takes the first
     match that it meets, which matters if keys are repeated or out of order."""
     low, high = 0, len(keys) - 1

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, NamedTuple, TypeVar, cast
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 from hdfsd.base.errors import CorruptData
 from hdfsd.base.ids import Block, InodeId
@@ -76,9 +76,6 @@ class DirectoryDiff(NamedTuple):
     deleted: tuple[int, ...]
     """The inode ids of the deleted children."""
     deleted_references: tuple[int, ...]
-
-
-_D = TypeVar("_D", FileDiff, DirectoryDiff)
 
 
 def _before_gap(blocks: tuple[Block, ...], size: int, block_size: int) -> tuple[Block, ...]:
@@ -259,7 +256,7 @@ class SnapshotRestorer:
         return copy
 
     @restated_in("namenode.image.columns.load_tree.TreeLoader.file_states")
-    def _ordered(self, row: int, diffs: Sequence[_D]) -> Sequence[_D]:
+    def _ordered[D: (FileDiff, DirectoryDiff)](self, row: int, diffs: Sequence[D]) -> Sequence[D]:
         """Returns the diffs of an inode, which an image lists from the newest snapshot to the
         oldest. Hadoop sometimes writes snapshot ids that do not descend. The order is then kept,
         and each diff gets the id of the newest snapshot in which Hadoop would show it."""

@@ -23,7 +23,6 @@ import zlib
 from array import array
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import TypeVar
 
 from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.base.errors import CorruptData, NotBuilt
@@ -79,7 +78,6 @@ ZLIB_WINDOW: Mapping[str, int] = {
 _SIZE = struct.Struct(">i")
 _TWO_BYTES_MAX = (1 << 14) - 1
 """The largest varint of two bytes."""
-M = TypeVar("M", bound=Message)
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,12 +107,12 @@ class Records:
         """Returns whether records are left."""
         return self._next < self._end
 
-    def take(self, kind: type[M]) -> M:
+    def take[M: Message](self, kind: type[M]) -> M:
         """Parses the next record. Raises CorruptData when there is no record of this kind."""
         start, end = self._next_span()
         return self.parse(kind, start, end)
 
-    def parse(self, kind: type[M], start: int, end: int) -> M:
+    def parse[M: Message](self, kind: type[M], start: int, end: int) -> M:
         """Parses the message in a part of `data`, which belongs to the record taken last."""
         try:
             message = kind.FromString(self.data[start:end])

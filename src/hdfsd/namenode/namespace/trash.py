@@ -41,7 +41,7 @@ def checkpoint_ms(name: str) -> int | None:
             try:
                 moment = datetime.strptime(found[0], text)
                 return int(max(moment.timestamp(), moment.replace(fold=1).timestamp())) * 1000
-            except (ValueError, OverflowError):
+            except ValueError, OverflowError:
                 return None
     return None
 

@@ -161,7 +161,7 @@ async def _follow_upgrade(
     try:
         if await _fetch(storage, found, journal):
             await mark_way_back(ports.disk, storage)
-    except (HdfsdError, OSError):
+    except HdfsdError, OSError:
         await directories.repair()
         raise
     await directories.complete(found.info, date_comment(ports.clock.wall_ms()))

@@ -176,7 +176,7 @@ class SecondaryNameNode:
         log.info("checkpoint: %s", reason)
         try:
             await self.checkpoint(reason)
-        except (InvariantBroken, WrongNameNode):
+        except InvariantBroken, WrongNameNode:
             raise
         except (HdfsdError, OSError) as error:
             wait_ms = self._plan.save_failed(self._clock.now_ms())

@@ -175,7 +175,7 @@ class ClientCaching:
 
     # --- statistics ---
 
-    def _up_to_date(self) -> Generator[None, None, None]:
+    def _up_to_date(self) -> Generator[None]:
         """Scans the directives if they have changed, so that a listing shows current statistics."""
         state = self._context.state
         if not self._caching.is_scanned:

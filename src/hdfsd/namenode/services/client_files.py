@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import TypeVar, cast
+from typing import cast
 
 from hdfsd.base.errors import IOFault, NotReplicatedYet, RetriableError, UnregisteredNode
 from hdfsd.base.ids import Block, InodeId
@@ -33,7 +33,7 @@ from hdfsd.namenode.state.background_work import repeat
 from hdfsd.namenode.state.write_replies import NO_OFFSET, appended, located
 from hdfsd.protocol.rpc.server import Call
 from hdfsd.protocol.security.tokens.block_tokens import AccessMode
-from hdfsd.protocol.wire.messages import client_namenode, hdfs
+from hdfsd.protocol.wire.messages import Message, client_namenode, hdfs
 from hdfsd.protocol.wire.methods import Category
 from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
 
@@ -45,7 +45,6 @@ ADD_BLOCK_WAIT_MS = 2_000
 addBlock (hdfs-native does not)."""
 REPORT_POLL_MS = 5
 RESTART_POLL_MS = 100
-T = TypeVar("T")
 _Pipeline = client_namenode.GetAdditionalDatanodeResponseProto
 
 
@@ -190,7 +189,8 @@ class ClientFiles:
                 context.commit(plan.ops)
             else:
                 # Only truncate and recoverLease end with a result of false.
-                reply = None if plan.result else call.method.response(result=False)
+                response: Callable[..., Message] = call.method.response
+                reply = None if plan.result else response(result=False)
                 context.commit_call(call, plan.ops, reply)
             if plan.ops and isinstance(plan.ops[-1], LEASE_OPS):
                 note_lease_recovery(context.state, plan.ops)
@@ -231,12 +231,12 @@ class ClientFiles:
                 return self._once_returned(attempt)
             return self._once_reported(attempt, ADD_BLOCK_WAIT_MS)
 
-    def _once_returned(self, attempt: Callable[[], T]) -> Awaitable[T]:
+    def _once_returned[T](self, attempt: Callable[[], T]) -> Awaitable[T]:
         """Repeats `attempt` for as long as a DataNode may take to return."""
         wait_ms = self._context.state.blocks.settings.return_ms + ADD_BLOCK_WAIT_MS
         return self._once_reported(attempt, wait_ms, RESTART_POLL_MS)
 
-    async def _once_reported(
+    async def _once_reported[T](
         self, attempt: Callable[[], T], wait_ms: int, poll_ms: int = REPORT_POLL_MS
     ) -> T:
         """Repeats `attempt` while it raises NotReplicatedYet, for at most `wait_ms`. Reports of

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from contextlib import suppress
-from typing import TypeVar
 
 from hdfsd.base.config.settings.namenode import ServerDefaults
 from hdfsd.base.errors import IllegalArgument, ObserverRetryOnActive
@@ -40,14 +39,11 @@ HA_STATES = {
 }
 
 
-T = TypeVar("T")
-
-
 class _BlockRemoved(Exception):
     """A file has lost a block during a pause, because it was deleted or truncated."""
 
 
-def _until_located(attempt: Callable[[], Generator[None, None, T]]) -> Generator[None, None, T]:
+def _until_located[T](attempt: Callable[[], Generator[None, None, T]]) -> Generator[None, None, T]:
     """Runs `attempt`, which looks a file up and locates its blocks in steps. Starts it again
     whenever one of these blocks is removed during a pause."""
     while True:
@@ -305,9 +301,7 @@ class ClientReads:
         return client_namenode.GetBlockLocationsResponseProto(locations=located)
 
     @restated_in("listing::copy")
-    def _add_tokens(
-        self, located: hdfs.LocatedBlocksProto, call: Call
-    ) -> Generator[None, None, None]:
+    def _add_tokens(self, located: hdfs.LocatedBlocksProto, call: Call) -> Generator[None]:
         """Adds a read token to each block. Listings get no tokens, as in Hadoop, because they need
         no permission to read the files."""
         if (access := self._context.block_access) is not None:
@@ -358,7 +352,7 @@ class ClientReads:
     @restated_in("listing::copy")
     def _add_locations(
         self, status: hdfs.HdfsFileStatusProto, file: query.LocatedFile, path: str, call: Call
-    ) -> Generator[None, None, None]:
+    ) -> Generator[None]:
         """Adds the located blocks of a file to its status. `path` is the path in the request."""
         located = status.locations
         if len(file.blocks) <= self._step:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import logging
 from collections.abc import Awaitable, Generator
 from functools import partial
-from typing import TypeVar
 
 from hdfsd.base.errors import IOFault, StandbyError
 from hdfsd.base.ids import Block, GenStamp
@@ -37,7 +36,6 @@ from hdfsd.protocol.wire.services import DATANODE_PROTOCOL
 from hdfsd.protocol.wire.stop_notice import STOP_NOTICE
 
 log = logging.getLogger(__name__)
-T = TypeVar("T")
 _LATE = "A newer call of this DataNode has overtaken this one"
 
 
@@ -163,7 +161,7 @@ class DatanodeService:
     ) -> datanode.HeartbeatResponseProto:
         """Completes a reply in a turn of its own, because all DataNodes may call at once (P7)."""
 
-        def steps() -> Generator[None, None, None]:
+        def steps() -> Generator[None]:
             yield
             if self._state.blocks.datanodes.find_registered(request.registration) is node:
                 reply.cmds.extend(self._state.blocks.heartbeats.take_deletions(node))
@@ -218,7 +216,7 @@ class DatanodeService:
             node.reports_begun += 1
         return node
 
-    async def _work_for_caller(
+    async def _work_for_caller[T](
         self,
         steps: Generator[None, None, T],
         node: DataNode | None,
@@ -254,7 +252,7 @@ class DatanodeService:
         return datanode.BlockReceivedAndDeletedResponseProto()
 
     async def _finish_changes(
-        self, steps: Generator[None, None, None], node: DataNode | None
+        self, steps: Generator[None], node: DataNode | None
     ) -> datanode.BlockReceivedAndDeletedResponseProto:
         await self._work_for_caller(steps, node, at_once=False)
         return datanode.BlockReceivedAndDeletedResponseProto()

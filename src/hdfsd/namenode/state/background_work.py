@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Sequence
 from functools import wraps
-from typing import Protocol, TypeAlias, TypeVar
+from typing import Protocol
 
 from hdfsd.base.errors import RemoteFault, one_error
 from hdfsd.base.ports.clock import Clock
@@ -25,7 +25,6 @@ from hdfsd.protocol.wire.messages import Message
 POLL_S = 0.01
 PATIENCE = 1 / 3
 """The part of its interval in which a round lets each job finish before it starts the next."""
-T = TypeVar("T")
 
 
 class Busy(Protocol):
@@ -44,10 +43,10 @@ class Busy(Protocol):
         ...
 
 
-Answer: TypeAlias = "T | Awaitable[T]"
+type Answer[T] = T | Awaitable[T]
 
 
-def begin(work: Generator[None, None, T], state: Busy) -> Answer[T]:
+def begin[T](work: Generator[None, None, T], state: Busy) -> Answer[T]:
     """Starts the work; returns its value if it never pauses, else an awaitable of the value."""
     try:
         next(work)
@@ -69,11 +68,7 @@ class Service(Protocol):
     def _context(self) -> HasState: ...
 
 
-S = TypeVar("S", bound=Service)
-Q = TypeVar("Q", bound=Message)
-
-
-def in_steps(
+def in_steps[S: Service, Q: Message, T](
     handler: Callable[[S, Q, Call], Generator[None, None, T]],
 ) -> Callable[[S, Q, Call], Answer[T]]:
     """Decorates a handler that may pause."""
@@ -85,7 +80,7 @@ def in_steps(
     return handle
 
 
-async def run_in_steps(
+async def run_in_steps[T](
     work: Generator[None, None, T],
     state: Busy,
     priority: Priority | Callable[[], Priority] = Priority.REQUEST,
@@ -119,7 +114,7 @@ async def run_rounds(jobs: Sequence[Job], interval_s: float, state: Busy, clock:
     loop = asyncio.get_running_loop()
     running: dict[Job, asyncio.Task[None]] = {}
 
-    async def finish(work: Generator[None, None, None], job: Job, worked_s: float) -> None:
+    async def finish(work: Generator[None], job: Job, worked_s: float) -> None:
         await next_turn(state, job.priority, worked_s)
         await run_in_steps(work, state, job.priority)
         del running[job]
@@ -143,7 +138,7 @@ async def run_rounds(jobs: Sequence[Job], interval_s: float, state: Busy, clock:
                     await asyncio.wait([running[job]], timeout=max(POLL_S, patience_s))
 
 
-async def values_in_steps(work: Generator[T, None, None], state: Busy) -> AsyncGenerator[T]:
+async def values_in_steps[T](work: Generator[T], state: Busy) -> AsyncGenerator[T]:
     """Yields the values of long work. The time that the consumer takes does not count as work."""
     loop = asyncio.get_running_loop()
     while True:
@@ -159,7 +154,7 @@ async def values_in_steps(work: Generator[T, None, None], state: Busy) -> AsyncG
         yield value
 
 
-async def repeat(state: NameNodeState, attempt: Callable[[object], T | Work]) -> T:
+async def repeat[T](state: NameNodeState, attempt: Callable[[object], T | Work]) -> T:
     """Makes attempts to carry out a call until none needs work in steps first.
 
     If an attempt returns work, its result goes to the next one, in the same iteration of the event

@@ -49,7 +49,7 @@ class Caching:
         """Whether no directive or pool has changed since the last scan began."""
         return self._scanned_version == self._namespace.retained.version
 
-    def scan(self, wall_ms: int, *, assigns: bool) -> Generator[None, None, None]:
+    def scan(self, wall_ms: int, *, assigns: bool) -> Generator[None]:
         """Counts what the directives need. With `assigns`, it also chooses what DataNodes cache."""
         retained, blocks = self._namespace.retained, self._blocks
         version = retained.version

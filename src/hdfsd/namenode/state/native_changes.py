@@ -55,7 +55,7 @@ def stored_acl(field: bytes, mode: int) -> tuple[_Acl, int] | None:
     malformed."""
     try:
         return acl.split(read_acl_list(field, 0)[0], mode)
-    except (IndexError, ValueError):
+    except IndexError, ValueError:
         return None
 
 

@@ -13,7 +13,7 @@ says which of its calls may have been removed: the highest call id among them.
 from __future__ import annotations
 
 from collections import deque
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from hdfsd.base.config.sizes import ORDINARY, Sizes
 from hdfsd.protocol.rpc.frames import CALL_ID_MAX
@@ -29,17 +29,16 @@ CALL_IDS_BACK = 1 << 24
 PART_BYTES = 4
 """The first bytes of a client id, which may tell apart the calls that a router makes for one call
 (namenode.calls.routed_calls). The other bytes identify the client."""
-T = TypeVar("T")
 
 
-class KnownCall(NamedTuple, Generic[T]):
+class KnownCall[T](NamedTuple):
     """A remembered call. `answer` is None if the reply has to be created for a retry."""
 
     answer: T | None
     expires_ms: int
 
 
-class RetryCache(Generic[T]):
+class RetryCache[T]:
     def __init__(self, *, life_ms: int, entries_max: int, sizes: Sizes = ORDINARY) -> None:
         self._step = sizes.expired_calls_step
         self.life_ms = life_ms

@@ -145,7 +145,7 @@ class NameNodeState:
         """Whether clients can write: other work must not keep them waiting."""
         return self.is_active and not self.blocks.safe_mode.active
 
-    def load_blocks_in_steps(self) -> Generator[int, None, None]:
+    def load_blocks_in_steps(self) -> Generator[int]:
         """Adds every block of a freshly loaded image to the block map, in steps. Yields how many
         inodes are done."""
         namespace, blocks = self.namespace, self.blocks
@@ -256,18 +256,18 @@ class NameNodeState:
         answer = call if call.reply else recalled_from(op, self.namespace, self.blocks)
         self.retry.add(call.client_id, call.call_id, answer, now_ms)
 
-    def forget_expired_calls(self, now_ms: int) -> Generator[None, None, None]:
+    def forget_expired_calls(self, now_ms: int) -> Generator[None]:
         """Shrinks the retry cache in steps, for times without new calls."""
         while not self.retry.expire(now_ms):
             yield
 
-    def free_waiting(self) -> Generator[None, None, None]:
+    def free_waiting(self) -> Generator[None]:
         """Frees deleted trees in steps: inodes, leases and blocks."""
         while removal.is_waiting(self.namespace) or self.blocks.edits.unowned:
             self._free_next()
             yield
 
-    def free_snapshot_states(self) -> Generator[None, None, None]:
+    def free_snapshot_states(self) -> Generator[None]:
         """Works like `free_waiting`, but only until all deleted inodes are checked against
         snapshots."""
         while removal.is_snapshot_cleanup_waiting(self.namespace):

@@ -7,7 +7,6 @@ import json
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import count as count_from
-from typing import TypeVar
 from urllib.parse import quote, urlencode
 
 from hdfsd.base.config.protection.key_provider import (
@@ -38,7 +37,6 @@ from hdfsd.protocol.kms.messages import checked, required
 
 UNAVAILABLE = (502, 503, 504)
 """The statuses with which a load balancer reports a dead server."""
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -197,7 +195,7 @@ class KmsClient:
 
         return await self._call(request, read)
 
-    async def _call(self, request: _Request, read: Callable[[object], T]) -> T:
+    async def _call[T](self, request: _Request, read: Callable[[object], T]) -> T:
         content = await self._with_failover(request)
         try:
             return read(messages.parsed(content) if content else None)

@@ -9,7 +9,7 @@ import base64
 import json
 from binascii import a2b_base64
 from collections.abc import Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.errors import IllegalArgument, RemoteFault
 from hdfsd.base.ports.key_provider import EncryptedKey, KeyMetadata, KeyOptions, KeyVersion
@@ -21,18 +21,17 @@ BATCH_MAX = 10_000
 MESSAGE_BYTES_MAX = 16 << 20
 _KINDS = {str: "a string", int: "a whole number", dict: "an object", list: "a list"}
 _STANDARD, _SKIPPED = bytes.maketrans(b"-_", b"+/"), b"= \t\r\n"
-T = TypeVar("T")
 Json = dict[str, Any]
 
 
 def parsed(content: bytes) -> object:
     try:
         return json.loads(content)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise IllegalArgument("the body is not JSON") from None
 
 
-def checked(value: object, kind: type[T], name: str = "the body") -> T:
+def checked[T](value: object, kind: type[T], name: str = "the body") -> T:
     """Returns a value if it has this JSON type. Text must be valid Unicode."""
     if not isinstance(value, kind) or isinstance(value, bool):
         raise IllegalArgument(f"{name} must be {_KINDS[kind]}")
@@ -41,12 +40,12 @@ def checked(value: object, kind: type[T], name: str = "the body") -> T:
     return value
 
 
-def optional(message: object, name: str, kind: type[T]) -> T | None:
+def optional[T](message: object, name: str, kind: type[T]) -> T | None:
     value = checked(message, dict).get(name)
     return None if value is None else checked(value, kind, f"Parameter '{name}'")
 
 
-def required(message: object, name: str, kind: type[T]) -> T:
+def required[T](message: object, name: str, kind: type[T]) -> T:
     value = optional(message, name, kind)
     if value is None:
         raise IllegalArgument(f"Parameter '{name}' cannot be null")
@@ -150,7 +149,7 @@ def _usual(name: str, message: Any) -> EncryptedKey | None:
         if inner["versionName"] != ENCRYPTED or not version.isascii():
             return None
         iv, material = decoded(message["iv"], "iv"), decoded(inner["material"], "material")
-    except (LookupError, TypeError, AttributeError, IllegalArgument):
+    except LookupError, TypeError, AttributeError, IllegalArgument:
         return None
     return EncryptedKey(name, version, iv, material)
 

@@ -7,7 +7,7 @@ import logging
 from collections.abc import Awaitable, Callable, Hashable
 from dataclasses import dataclass, field
 from enum import Enum
-from typing import Any, Final, Protocol, TypeAlias
+from typing import Any, Final, Protocol
 
 from hdfsd.base.errors import (
     HdfsdError,
@@ -41,7 +41,7 @@ class Deferred(Enum):
 
 DEFERRED: Final = Deferred.DEFERRED
 
-Result: TypeAlias = Message | Deferred | Awaitable[Message] | Work
+type Result = Message | Deferred | Awaitable[Message] | Work
 Handler = Callable[[Any, "Call"], Result]
 
 

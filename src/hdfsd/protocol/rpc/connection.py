@@ -11,7 +11,7 @@ import struct
 from collections.abc import Callable, Mapping
 from enum import Enum
 from functools import lru_cache
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from hdfsd.base import native
 from hdfsd.base.errors import (
@@ -73,8 +73,6 @@ COPIED_BYTES_MAX = 4096
 """The size up to which copying a frame is faster than decoding its header."""
 _new_tuple = tuple.__new__
 """This builds a named tuple faster than its own constructor, which is written in Python."""
-
-M = TypeVar("M", bound=Message)
 
 
 class State(Enum):
@@ -202,7 +200,7 @@ def _invalid_header(text: str) -> _Fatal:
 
 
 @restated_in("rpc::requests::next_call")
-def _decode(kind: type[M], data: bytes, offset: int) -> tuple[M, int]:
+def _decode[M: Message](kind: type[M], data: bytes, offset: int) -> tuple[M, int]:
     """Decodes a delimited header message, and returns it with the offset after it. Raises
     _Fatal."""
     try:
@@ -452,7 +450,7 @@ class ServerConnection:
                 fields = call_id, client_id, retries, state_id, method, data[start:end], context
                 events.append(_new_tuple(Request, fields))
                 offset = end
-        except (struct.error, IndexError, PeerError):
+        except struct.error, IndexError, PeerError:
             pass  # The frame is incomplete or damaged, which the decoder finds out.
         return offset
 

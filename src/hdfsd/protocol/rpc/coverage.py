@@ -4,14 +4,12 @@ marks."""
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, TypeVar
-
-F = TypeVar("F", bound=Callable[..., Any])
+from typing import Any
 
 _MARK = "__hdfsd_missing__"
 
 
-def partial(missing: str) -> Callable[[F], F]:
+def partial[F: Callable[..., Any]](missing: str) -> Callable[[F], F]:
     """Marks a handler with what it lacks: `@partial("storage policies are ignored")`."""
 
     def mark(handler: F) -> F:

@@ -20,7 +20,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Coroutine, Generator
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 
 from hdfsd.base.errors import InvariantBroken, IOFault, RemoteFault, StandbyError
 from hdfsd.protocol.rpc.call import DEFERRED, Call, Deferred, Handler, Result
@@ -31,7 +31,7 @@ from hdfsd.protocol.rpc.policy import CallPolicy
 from hdfsd.protocol.rpc.routes import Route, parse_parameter
 from hdfsd.protocol.wire.messages import Message
 
-Rest: TypeAlias = Coroutine[Any, Any, None]
+type Rest = Coroutine[Any, Any, None]
 """The rest of a call's work, which ends by answering through the call."""
 
 

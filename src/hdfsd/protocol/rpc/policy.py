@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Generator, Hashable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol
 
 from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.ids import Address
@@ -20,7 +20,7 @@ from hdfsd.protocol.security.sasl import TokenVerifier
 from hdfsd.protocol.wire.messages import Message
 from hdfsd.protocol.wire.services import Method
 
-Work: TypeAlias = Generator[None, None, object]
+type Work = Generator[None, None, object]
 """Work that would delay other calls, and is therefore done in steps (P7)."""
 
 

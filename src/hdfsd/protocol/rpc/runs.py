@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Protocol, TypeAlias
+from typing import Protocol
 
 from hdfsd.protocol.rpc.connection import Caller, ServerEvent
 
-LineParts: TypeAlias = tuple[str, Mapping[bytes, str]]
+type LineParts = tuple[str, Mapping[bytes, str]]
 """The text of an audit line up to the path, and the text after the permission by caller context."""
-RunAudit: TypeAlias = tuple[
+type RunAudit = tuple[
     str, Mapping[bytes, str], Callable[[Caller], LineParts], Callable[[bytes], None]
 ]
 """A handler's inputs for the audit log: the LineParts of the run's caller, the function that
@@ -65,10 +65,10 @@ class Replies(Protocol):
         ...
 
 
-Frames: TypeAlias = bytes | Replies
-Answered: TypeAlias = tuple[int, Frames]
+type Frames = bytes | Replies
+type Answered = tuple[int, Frames]
 """The number of answered calls, and the frames of their replies."""
 NONE_ANSWERED: Answered = (0, b"")
-RunHandler: TypeAlias = Callable[[Run], Answered]
+type RunHandler = Callable[[Run], Answered]
 """A function that answers the first calls of a run. It may raise RemoteFault before it has changed
 anything; all calls then go to the ordinary handler."""

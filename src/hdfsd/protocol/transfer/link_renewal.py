@@ -10,11 +10,10 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from hdfsd.protocol.transfer.stuck_links import CHECK_MS, LinkState, StuckLinkRule
 
-T = TypeVar("T")
 log = logging.getLogger(__name__)
 
 FIRST_PROBE_S = 0.9
@@ -68,7 +67,7 @@ class LinkWatch:
             self._schedule()
 
 
-async def connect_promptly(
+async def connect_promptly[T](
     connect: Callable[[], Awaitable[T]], find_probe: Callable[[], Awaitable[Probe | None]]
 ) -> T:
     """Calls `connect`, and starts it anew if the peer was away and has returned meanwhile. An

@@ -12,7 +12,7 @@ import re
 import socket
 import time
 from collections.abc import Callable, Sequence
-from typing import NoReturn, Self, TypeVar
+from typing import NoReturn, Self
 
 from hdfsd.base.errors import ConnectFailed, DeadlineExceeded, LinkError, PeerError
 from hdfsd.base.ids import Address
@@ -36,7 +36,6 @@ from hdfsd.protocol.wire.packets import (
     scan_acks,
 )
 
-M = TypeVar("M", bound=Message)
 OnSocket = Callable[[socket.socket], None]
 BUFFER_BYTES = 1 << 20
 SMALL_BUFFER_BYTES = 256 << 10
@@ -224,7 +223,7 @@ class Stream:
         self.start += count
         return taken
 
-    def message(self, kind: type[M]) -> M:
+    def message[M: Message](self, kind: type[M]) -> M:
         """Receives one delimited message."""
         start, self.start = self.await_message(kind)
         return parse(kind, self.view[start : self.start])
@@ -256,7 +255,7 @@ class Stream:
             while True:
                 self.start = self.end = 0
                 self.fill()
-        except (OSError, LinkError, PeerError):
+        except OSError, LinkError, PeerError:
             return
 
     # -- sending

@@ -33,7 +33,7 @@ def is_unacknowledged(sock: Socket, limit_ms: int) -> bool:
         retransmits, silent_ms = _FIELDS.unpack(
             sock.getsockopt(IPPROTO_TCP, TCP_INFO, _FIELDS.size)
         )
-    except (OSError, struct.error):
+    except OSError, struct.error:
         return False
     return bool(retransmits >= RETRANSMITS_MIN and silent_ms >= limit_ms)
 
@@ -45,7 +45,7 @@ def sent_segments(sock: Socket | None) -> tuple[int, int]:
         return 0, 0
     try:
         repeated, sent = _COUNTERS.unpack(sock.getsockopt(IPPROTO_TCP, TCP_INFO, _COUNTERS.size))
-    except (OSError, struct.error):
+    except OSError, struct.error:
         return 0, 0
     return sent, repeated
 
@@ -56,7 +56,7 @@ def link_state(sock: Socket) -> LinkState | None:
         retransmits, keepalives, no_data_ms, no_ack_ms = _LINK.unpack(
             sock.getsockopt(IPPROTO_TCP, TCP_INFO, _LINK.size)
         )
-    except (OSError, ValueError, struct.error):
+    except OSError, ValueError, struct.error:
         return None
     return LinkState(retransmits, keepalives, min(no_data_ms, no_ack_ms), no_data_ms)
 

@@ -17,10 +17,9 @@ from concurrent.futures import Executor, Future
 from contextlib import contextmanager
 from functools import partial
 from queue import SimpleQueue
-from typing import Any, TypeVar
+from typing import Any
 
 log = logging.getLogger(__name__)
-T = TypeVar("T")
 
 RETRY_S = 0.05
 
@@ -121,7 +120,7 @@ class _Orders:
             del order, settle
         self.queue.put(None)
 
-    def _run(self, result: Future[T], work: Callable[[], T]) -> Callable[[], None]:
+    def _run[T](self, result: Future[T], work: Callable[[], T]) -> Callable[[], None]:
         if self.is_cancelled:
             result.cancel()
         if not result.set_running_or_notify_cancel():
@@ -142,7 +141,7 @@ class ThreadPool(Executor):
         self._threads: list[AnyThread] = []
         self._end = weakref.finalize(self, self._orders.queue.put, None)
 
-    def submit(self, work: Callable[..., T], /, *arguments: Any, **options: Any) -> Future[T]:
+    def submit[T](self, work: Callable[..., T], /, *arguments: Any, **options: Any) -> Future[T]:
         orders, result = self._orders, Future[T]()
         with orders.lock:
             if not self._end.alive:

@@ -7,19 +7,17 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.errors import IllegalArgument
 from hdfsd.protocol.wire.messages import Message, journal_fields
-
-M = TypeVar("M", bound=Message)
 
 _Fields = journal_fields.JournalFieldsProto
 NAMESPACE = "namespace"
 """The detail of a request or an answer that names the sender's cluster (Q11)."""
 
 
-def with_field(message: M, name: str, value: bytes) -> M:
+def with_field[M: Message](message: M, name: str, value: bytes) -> M:
     message.MergeFromString(_Fields(**{name: [value]}).SerializeToString())
     return message
 
@@ -29,7 +27,7 @@ def field_in(message: Message, name: str) -> bytes | None:
     return values[0] if values else None
 
 
-def with_json(message: M, name: str, data: Mapping[str, Any]) -> M:
+def with_json[M: Message](message: M, name: str, data: Mapping[str, Any]) -> M:
     return with_field(message, name, json.dumps(data).encode())
 
 
@@ -39,11 +37,11 @@ def json_in(message: Message, name: str) -> dict[str, Any] | None:
         return None
     try:
         return dict(json.loads(data))
-    except (TypeError, ValueError, RecursionError):
+    except TypeError, ValueError, RecursionError:
         raise IllegalArgument(f"the field {name!r} is not a JSON object") from None
 
 
-def with_details(message: M, details: Mapping[str, Any] | None) -> M:
+def with_details[M: Message](message: M, details: Mapping[str, Any] | None) -> M:
     return message if details is None else with_json(message, "details", details)
 
 

@@ -16,7 +16,7 @@ import struct
 from collections.abc import Sequence
 from enum import IntEnum
 from functools import lru_cache
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from hdfsd.base.errors import PeerError
 from hdfsd.base.twins import restated_in
@@ -39,7 +39,6 @@ NOTICE_SEQNO = -2
 """The sequence number of an acknowledgement without a packet (PipelineAck.UNKOWN_SEQNO)."""
 Status = data_transfer.Status
 BytesLike = bytes | bytearray | memoryview
-M = TypeVar("M", bound=Message)
 
 
 class Op(IntEnum):
@@ -119,7 +118,7 @@ def message_bounds(data: BytesLike, start: int, end: int) -> tuple[int, int] | N
 
 
 @restated_in("datanode::read_runs::of")
-def parse(kind: type[M], data: BytesLike) -> M:
+def parse[M: Message](kind: type[M], data: BytesLike) -> M:
     """Parses a message from exactly these bytes. Raises PeerError."""
     message = kind()
     try:

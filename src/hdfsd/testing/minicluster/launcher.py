@@ -285,7 +285,7 @@ class Launcher:
     def _has_lost_directory(self) -> bool:
         try:
             return not os.path.samestat(self._lock_path.stat(), os.fstat(self._lock_fd))
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return True
         except OSError:
             return False

@@ -131,7 +131,7 @@ def _are_different(original: str, directory: str) -> bool:
     """Returns whether `original` is another directory. It is not if it has been moved away."""
     try:
         return not os.path.samefile(original, directory)
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return False
     except OSError:
         return True

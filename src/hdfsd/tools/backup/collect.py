@@ -180,7 +180,7 @@ async def _roll(sources: list[_Source]) -> tuple[_Source, TxId]:
 
 async def _from_journal(
     journal: JournalReader, sources: list[_Source], txid: TxId, goal: TxId
-) -> AsyncGenerator[EditsChunk, None]:
+) -> AsyncGenerator[EditsChunk]:
     """Yields the durable edits after `txid`, at least up to `goal`."""
     goal, polls = max(goal, await journal.newest_txid()), 0
     while txid < goal:
@@ -200,7 +200,7 @@ async def _from_journal(
 
 async def _from_namenode(
     sources: list[_Source], txid: TxId, barrier: str
-) -> AsyncGenerator[EditsChunk, None]:
+) -> AsyncGenerator[EditsChunk]:
     """Yields the edits after `txid` from the active NameNode's own directories."""
     source, goal = await _roll(sources)
     finalized = await source.node.segments(TxId(txid + 1))
@@ -221,9 +221,7 @@ async def _from_namenode(
         )
 
 
-async def _from_segment(
-    source: _Source, one: Segment, txid: TxId
-) -> AsyncGenerator[EditsChunk, None]:
+async def _from_segment(source: _Source, one: Segment, txid: TxId) -> AsyncGenerator[EditsChunk]:
     """Yields a segment's edits after `txid` while they arrive. Raises CorruptData."""
     scanner = FrameScanner(f"segment {one.first_txid}")
     async with source.node.download(source.info.storage, segment_query(one)) as (_, content):

@@ -78,7 +78,7 @@ def _choose_rules(arguments: Sequence[str]) -> Sizes:
         conf = read_configuration(
             generic.directory, files=generic.files, overrides=generic.overrides
         )
-    except (ConfigError, OSError):
+    except ConfigError, OSError:
         # A backup can be verified on a machine whose site files are lost or damaged.
         conf = Configuration(
             {key: SetProperty(value, False, "-D") for key, value in generic.overrides.items()}

@@ -10,7 +10,6 @@ backup.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import TypeVar
 
 from hdfsd.base.errors import HdfsdError
 from hdfsd.base.ids import TxId
@@ -22,7 +21,6 @@ from hdfsd.tools.backup.manifest import SavedNamespace
 
 HARMLESS = ("in_use.lock", "lost+found", "edits.sync", ARRIVING, WENT_BACK)
 PARTIAL = f"{CURRENT}.partial-"
-Place = TypeVar("Place")
 
 
 def data_among(names: Iterable[str]) -> list[str]:
@@ -30,7 +28,9 @@ def data_among(names: Iterable[str]) -> list[str]:
     return sorted(one for one in names if one not in HARMLESS and not one.startswith(PARTIAL))
 
 
-def places_to_fill(obstacles: Mapping[Place, str], is_done: Callable[[Place], bool]) -> list[Place]:
+def places_to_fill[Place](
+    obstacles: Mapping[Place, str], is_done: Callable[[Place], bool]
+) -> list[Place]:
     """Returns the places without an obstacle. Raises HdfsdError if there are others, unless an
     interrupted run of the same restore has filled those."""
     free = [place for place, obstacle in obstacles.items() if not obstacle]

@@ -88,7 +88,7 @@ def _is_replaced(keyring: Keyring, key: EncryptedKey) -> bool:
     try:
         file_key = crypt_key(version.material or b"", key.iv, key.material)
         check_file_key(file_key, key.iv, key.version_name)
-    except (IOFault, IllegalArgument):
+    except IOFault, IllegalArgument:
         return True
     return False
 

@@ -206,7 +206,7 @@ class Nameservice:
         try:
             self._remove_if_abandoned(path)
             writer = self.files.create(path, new)
-        except (AlreadyBeingCreated, FileAlreadyExists):
+        except AlreadyBeingCreated, FileAlreadyExists:
             raise IOFault(f"Another {tool} is running.") from None
         with writer:
             try:

@@ -84,7 +84,7 @@ class Satisfier:
         request = xattr.RemoveXAttrRequestProto(src=_path_of(inode_id), xAttr=MARK)
         try:
             self._files.call_active("removeXAttr", request)
-        except (RetriableError, SafeModeFault, StandbyError):
+        except RetriableError, SafeModeFault, StandbyError:
             raise
         except RemoteFault as error:
             # The user may have deleted the inode or the xattr.

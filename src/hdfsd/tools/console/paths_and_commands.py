@@ -14,7 +14,7 @@ from concurrent.futures import Future
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import accumulate
-from typing import Any, ClassVar, TypeVar
+from typing import Any, ClassVar
 from urllib.parse import unquote
 
 from hdfsd.base import uris
@@ -42,7 +42,6 @@ from hdfsd.tools.console.progress import Progress
 from hdfsd.tools.console.standard_output import output_error, writes_to_file
 from hdfsd.tools.console.workers import ReadAhead, Workers
 
-T = TypeVar("T")
 SOURCES = Argument("<src>", Source.PATHS, repeated=True)
 DESTINATION = Argument("<dst>", Source.PATHS)
 LOCAL_DESTINATION = Argument("<localdst>", Source.LOCAL_FILES)
@@ -54,7 +53,7 @@ ENTRIES_AHEAD_MAX = 999
 """The size of a directory above which its listing pauses until all earlier ones are complete."""
 
 
-def as_typed(parse: Callable[[], T]) -> T:
+def as_typed[T](parse: Callable[[], T]) -> T:
     """Calls `parse` for a word of the command line. Raises UsageError if the word is invalid."""
     try:
         return parse()

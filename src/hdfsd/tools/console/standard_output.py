@@ -67,5 +67,5 @@ def writes_to_file() -> bool:
     """Returns whether standard output is a regular file, whose text can't reach the terminal."""
     try:
         return stat.S_ISREG(os.fstat(sys.stdout.fileno()).st_mode)
-    except (AttributeError, OSError):
+    except AttributeError, OSError:
         return False

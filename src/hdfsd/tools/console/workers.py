@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import cached_property
-from typing import Generic, Self, TypeVar
+from typing import Self
 
 from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.errors import HdfsdError
@@ -16,8 +16,6 @@ from hdfsd.client.fs.filesystems import FileSystems
 from hdfsd.client.fs.runners import ThreadRunner
 from hdfsd.tools.copying.shared_clients import SharedClients
 
-T = TypeVar("T")
-R = TypeVar("R")
 THREADS = 32
 
 
@@ -43,10 +41,10 @@ class Workers:
     def _pool(self) -> ThreadPoolExecutor:
         return ThreadPoolExecutor(self.count, "hdfsd shell")
 
-    def submit(self, work: Callable[[T], R], value: T) -> Future[R]:
+    def submit[T, R](self, work: Callable[[T], R], value: T) -> Future[R]:
         return self._pool.submit(work, value)
 
-    def map(self, work: Callable[[T], R], values: Iterable[T]) -> Iterator[R]:
+    def map[T, R](self, work: Callable[[T], R], values: Iterable[T]) -> Iterator[R]:
         """Works like the built-in `map`, with a limited number of results made in advance."""
         jobs: deque[Future[R]] = deque()
         for value in values:
@@ -76,7 +74,7 @@ class Workers:
             filesystems.close()
 
 
-class ReadAhead(Generic[T]):
+class ReadAhead[T]:
     """The values of a source, of which the first may be read early. An error of the source is
     raised only after the values that precede it."""
 

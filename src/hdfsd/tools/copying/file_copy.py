@@ -111,7 +111,7 @@ class FileCopier:
             chunks = self._chunks(source, status)
             target.handle.append(chunks, syncs_blocks=self._rules.syncs_blocks)
             self._verify(source, target)
-        except (Stopped, LinkError):
+        except Stopped, LinkError:
             raise
         except (HdfsdError, OSError) as error:
             log.info("copying all of %s, because the append failed: %s", source, reason_of(error))

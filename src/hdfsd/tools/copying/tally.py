@@ -28,7 +28,7 @@ def reading() -> Iterator[None]:
     """Blames errors on the source, except those that show that its whole cluster is away."""
     try:
         yield
-    except (Stopped, LinkError):
+    except Stopped, LinkError:
         raise
     except (HdfsdError, OSError) as error:
         raise Unreadable(reason_of(error)) from error

@@ -143,7 +143,7 @@ async def journal_record(
         rpc = _client(address, QJOURNAL_PROTOCOL, ports)
         try:
             return record_in(await rpc.call("isFormatted", request, deadline_ms=answer_ms))
-        except (LinkError, RemoteFault):
+        except LinkError, RemoteFault:
             return None
         finally:
             await rpc.close()

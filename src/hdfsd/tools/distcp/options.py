@@ -159,7 +159,7 @@ def _workers(text: str) -> int:
 def _bytes_per_s(text: str) -> int:
     try:
         rate = round(float(text) * (1 << 20))
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         rate = 0
     if rate <= 0:
         raise Refused(f"Bandwidth specified is invalid: {text}")

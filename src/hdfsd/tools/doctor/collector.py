@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import replace
-from typing import TypeVar
 from urllib.parse import urlsplit
 
 from hdfsd.base.config.configuration import Configuration
@@ -48,7 +47,6 @@ from hdfsd.tools.doctor.description import (
 )
 from hdfsd.tools.doctor.questions import Questions
 
-T = TypeVar("T")
 DATANODES_AT_ONCE = 200
 SECONDARY_KEY = "dfs.namenode.secondary.http-address"
 ZOOKEEPER_TLS_KEYS = ("hadoop.zk.ssl.enabled", "dfs.ha.zkfc.client.ssl.enabled")
@@ -125,7 +123,7 @@ def key_servers(conf: Configuration) -> tuple[OtherDaemon, ...]:
     try:
         uri = KeyProviderSettings.from_configuration(conf).uri
         urls = [*map(urlsplit, servers_of(uri) if uri else ())]
-    except (ConfigError, NotBuilt):
+    except ConfigError, NotBuilt:
         return ()
     return tuple(
         OtherDaemon("KMS", web_address(url.hostname or "", port, tls=url.scheme == "https"))
@@ -288,11 +286,13 @@ class Collector:
             return Reply(Contact.UNREACHABLE, str(error) or "no answer in time")
 
 
-async def _all(questions: Iterable[Awaitable[T]]) -> tuple[T, ...]:
+async def _all[T](questions: Iterable[Awaitable[T]]) -> tuple[T, ...]:
     return tuple(await asyncio.gather(*questions))
 
 
-async def _if(wanted: bool, ask: Callable[[Address], Awaitable[Reply[T]]], at: Address) -> Reply[T]:
+async def _if[T](
+    wanted: bool, ask: Callable[[Address], Awaitable[Reply[T]]], at: Address
+) -> Reply[T]:
     return await ask(at) if wanted else Reply()
 
 
@@ -303,6 +303,6 @@ def _copies(node: NameNode | None) -> Sequence[OtherDaemon]:
     for row in rows:
         try:
             found.append(OtherDaemon(str(row["Role"]), Address.parse(row["HttpAddress"])))
-        except (ConfigError, ValueError):
+        except ConfigError, ValueError:
             continue
     return found

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from enum import Enum
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.config.nameservices import JournalAddress, NameNodeAddresses, SharedEdits
@@ -24,10 +24,8 @@ from hdfsd.failover.policy import ServiceState
 from hdfsd.journal.rules.members import Membership, newest
 from hdfsd.protocol.security.kerberos.causes import Cause
 
-T = TypeVar("T")
 ElectionCopies = Mapping[str, Mapping[Address, ElectionCopy]]
 """This maps the znode of each election to the copy that each ZooKeeper server has of it."""
-T_co = TypeVar("T_co", covariant=True)
 OURS = "hdfsd "
 """The prefix of an hdfsd daemon's version."""
 
@@ -44,7 +42,7 @@ class Contact(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Reply(Generic[T_co]):
+class Reply[T_co]:
     contact: Contact = Contact.NOT_ASKED
     detail: str = ""
     """The error, if the reply has no value."""
@@ -58,7 +56,7 @@ class Reply(Generic[T_co]):
         return self.contact in (Contact.ANSWERED, Contact.REFUSED)
 
 
-def answered(value: T) -> Reply[T]:
+def answered[T](value: T) -> Reply[T]:
     return Reply(Contact.ANSWERED, value=value)
 
 
@@ -197,7 +195,7 @@ class JournalNode:
         try:
             journal = json.loads(self.info()["JournalsStatus"]).get(self.journal_id, {})
             return str(journal.get("Formatted")).lower() == "true"
-        except (KeyError, TypeError, ValueError, AttributeError):
+        except KeyError, TypeError, ValueError, AttributeError:
             return None
 
 

@@ -122,7 +122,7 @@ def diagnose(cluster: Cluster, ignored: Collection[str] = ()) -> Sequence[Findin
 def _apply(rule: Rule, cluster: Cluster) -> Sequence[Finding]:
     try:
         return list(rule(cluster))
-    except (ConfigError, NotBuilt):
+    except ConfigError, NotBuilt:
         return ()  # `invalid_value` reports values that can't be read.
 
 

@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from email.utils import parsedate_to_datetime
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import quote, urlencode, urlsplit
 
 from hdfsd.base.config.configuration import Configuration, SetProperty
@@ -52,7 +52,6 @@ from hdfsd.protocol.wire.messages import Message, client_namenode, hdfs, qjourna
 from hdfsd.protocol.wire.services import CLIENT_PROTOCOL, QJOURNAL_PROTOCOL
 from hdfsd.tools.doctor.description import Contact, DataNodeRow, Page, Reply, StoredPolicy, answered
 
-T = TypeVar("T")
 PAGE_BYTES_MAX = 1 << 26
 """The size limit of a page. It is large because Hadoop's NameNode lists all its DataNodes in
 /jmx."""
@@ -102,7 +101,7 @@ class Questions:
     """The function that sends a command to ZooKeeper's port for TLS, and returns the answer. It is
     None if this user can't read the controllers' stores."""
 
-    async def _limited(self, address: Address, ask: Callable[[], Awaitable[T]]) -> Reply[T]:
+    async def _limited[T](self, address: Address, ask: Callable[[], Awaitable[T]]) -> Reply[T]:
         if address.host in self.unknown_hosts:
             return Reply(Contact.UNREACHABLE, f"{address.host} has no address")
         try:
@@ -120,7 +119,7 @@ class Questions:
     def _clients(self) -> RpcClients:
         return RpcClients(self.network, self.dice, self.user)
 
-    async def _call(
+    async def _call[T](
         self, address: Address, protocol: str, calls: Callable[[RpcClient], Awaitable[T]]
     ) -> T:
         client = RpcClient(self.network, address, protocol, user=self.user, dice=self.dice)

@@ -184,7 +184,7 @@ def _ask(settings: ClientSettings, address: Address, words: list[str]) -> str | 
     request = generic_refresh.GenericRefreshRequestProto(identifier=JOURNAL_MEMBERS, args=words)
     try:
         reply = call_daemon(settings, address, GENERIC_REFRESH_PROTOCOL, "refresh", request)
-    except (IllegalArgument, NoSuchProtocol):
+    except IllegalArgument, NoSuchProtocol:
         return None
     return next((str(one.userMessage) for one in reply.responses if not one.exitStatus), None)
 

@@ -109,7 +109,7 @@ def examine(
     try:
         report.services = own_nameservices(conf, listed_nodes)
         own_image = None if image else _newest_image(conf, report)
-    except (ConfigError, NotBuilt):
+    except ConfigError, NotBuilt:
         if report.refused and conf.get_list("dfs.nameservices"):
             return report  # The refusals include this error.
         raise

@@ -46,7 +46,7 @@ class ReachableEdits:
 
     async def from_journal(
         self, conf: Configuration, settings: NameNodeSettings, info: NamespaceInfo
-    ) -> AsyncGenerator[EditsChunk, None]:
+    ) -> AsyncGenerator[EditsChunk]:
         """Reads the shared journal as a standby does, up to where it ends at the first call."""
         try:
             async with AsyncExitStack() as stack:
@@ -111,7 +111,7 @@ class ReachableEdits:
 def _seen_txid(current: Path) -> int:
     try:
         return int((current / SEEN_TXID).read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return 0
 
 

@@ -57,7 +57,7 @@ class RehearsedStart:
             with sparing_collector():
                 state = self._load(data, progress)
                 asyncio.run(self._replay_all(state, progress))
-        except (MemoryError, OSError):
+        except MemoryError, OSError:
             raise
         except Exception as error:  # noqa: BLE001 - any error would end the NameNode's start
             step = f"replay transaction {state.applied_txid + 1}" if state else "load the image"

@@ -76,7 +76,7 @@ class Lock:
                 call("create", create_request(path, new, self._name, settings))
             else:
                 call("append", client_namenode.AppendRequestProto(src=path, clientName=self._name))
-        except (errors.AlreadyBeingCreated, errors.RecoveryInProgress, errors.FileAlreadyExists):
+        except errors.AlreadyBeingCreated, errors.RecoveryInProgress, errors.FileAlreadyExists:
             raise NotLocked(
                 f"another mirror holds {self._file}. If its machine is lost, try again in a minute"
             ) from None
@@ -93,7 +93,7 @@ class Lock:
         try:
             # The renewal proves nothing, because it also succeeds without a lease.
             self._file.hdfs.require_lease(self._file.path, self._name)
-        except (errors.LeaseExpired, errors.FileNotFound):
+        except errors.LeaseExpired, errors.FileNotFound:
             raise NotLocked(f"this mirror no longer holds {self._file}") from None
         self._trusted_until_s = now_s + TRUSTED_S
 

@@ -58,7 +58,7 @@ class Service:
             next_s = time.monotonic() + interval_s
             try:
                 self._run_round()
-            except (NeedsOperator, NotLocked):
+            except NeedsOperator, NotLocked:
                 raise
             except HdfsdError as error:
                 log.warning("the round will be continued after: %s", one_line(reason_of(error)))

@@ -74,7 +74,7 @@ class InodeAttributes:
         can then still be renamed and deleted, while `stat` and reads report the error."""
         try:
             return self.getattr(user, inode, status)
-        except (HdfsdError, OSError):
+        except HdfsdError, OSError:
             return self.listed(inode, status)
 
     def listed(self, inode: Inode, status: FileStatus) -> Shown:

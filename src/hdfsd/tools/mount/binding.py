@@ -24,7 +24,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 from urllib.parse import quote
 
 import pyfuse3
@@ -45,7 +45,6 @@ from hdfsd.tools.mount.tree import InodeTree
 from hdfsd.tools.mount.users import Users, gid_of
 
 log = logging.getLogger(__name__)
-T = TypeVar("T")
 
 THREADS_MAX = 64
 """The number of requests that may wait for the cluster at a time."""
@@ -145,7 +144,9 @@ class _Requests(pyfuse3.Operations):
         except OSError:
             raise FUSEError(errno.ESTALE) from None
 
-    async def _as(self, ctx: RequestContext, work: Callable[..., T], number: int, *rest: Any) -> T:
+    async def _as[T](
+        self, ctx: RequestContext, work: Callable[..., T], number: int, *rest: Any
+    ) -> T:
         """Calls `work` in a thread, with the caller's client and an inode."""
         inode = self._inode(number)
         path = f"{inode.path}/{rest[0]}" if rest and isinstance(rest[0], str) else inode.path
@@ -163,7 +164,7 @@ class _Requests(pyfuse3.Operations):
         is_own = self._users.is_own(ctx.uid)
         return work(self._users.own, self._inode(number), *rest) if is_own else None
 
-    async def _through(self, fh: int, work: Callable[..., T], *rest: Any) -> T:
+    async def _through[T](self, fh: int, work: Callable[..., T], *rest: Any) -> T:
         """Calls `work` in a thread, with a descriptor."""
         descriptor = self._files.descriptors[fh]
         path = descriptor.file.inode.path
@@ -361,7 +362,7 @@ class _Requests(pyfuse3.Operations):
         await self._through(fh, self._files.release)
 
 
-async def _in_thread(name: str, path: str, work: Callable[[], T]) -> T:
+async def _in_thread[T](name: str, path: str, work: Callable[[], T]) -> T:
     """Raises only FUSEError, because any other exception would end the mount."""
 
     def run() -> T:

@@ -133,7 +133,7 @@ class Names:
         place, is_hidden = (target.parent, target.name), self._hide_if_open(user, target)
         try:
             yield
-        except (HdfsdError, OSError):
+        except HdfsdError, OSError:
             if is_hidden:
                 del self._hidden_by[target]
                 self._move(user, target, place)

@@ -249,7 +249,7 @@ class SharedFile:
                 self._note_length(self.status(self._writer).length)
                 if offset is not None and offset < self.length:
                     raise OSError(errno.ESTALE, "another client has appended to the file")
-            except (OSError, HdfsdError):
+            except OSError, HdfsdError:
                 self.finish()
                 raise
         while offset is not None and self.length < offset:

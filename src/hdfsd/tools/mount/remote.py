@@ -7,7 +7,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from hdfsd.base.errors import AccessControl, FileNotFound, HdfsdError, RemoteFault
 from hdfsd.base.paths import RESERVED_INODES
@@ -16,8 +16,6 @@ from hdfsd.client.fs.filesystems import HdfsFileSystem
 from hdfsd.client.fs.session import Session
 from hdfsd.tools.mount.rules import has_own_id, lies_between
 from hdfsd.tools.mount.time_limit import within
-
-T = TypeVar("T")
 
 
 class Remote(NamedTuple):
@@ -78,7 +76,7 @@ class Remote(NamedTuple):
                 return True
         return False
 
-    def as_writer(self, work: Callable[[], T]) -> T:
+    def as_writer[T](self, work: Callable[[], T]) -> T:
         """Does work that POSIX allows on a read-only file, but HDFS does not: to write through an
         open descriptor, or to set the times of one's own file. git, tar and rsync rely on that. If
         the user owns the file, it becomes writable for a moment."""

@@ -105,7 +105,7 @@ class Rewrite:
                 attributes().apply(written)
                 hdfs.require_lease(remote.path, hdfs.client_name)
                 hdfs.move(temporary, remote.path, overwrite=True)
-        except (HdfsdError, OSError):
+        except HdfsdError, OSError:
             with suppress(HdfsdError):
                 hdfs.delete(temporary, False)
             raise
@@ -118,7 +118,7 @@ class Rewrite:
             for chunk in chunks_of(self._file):
                 within(self._limit_s, partial(upload.run, partial(_write, chunk)))
             within(self._limit_s, upload.close)
-        except (HdfsdError, OSError):
+        except HdfsdError, OSError:
             started(partial(upload.close, complete=False))
             raise
 

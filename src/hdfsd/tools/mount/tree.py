@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from itertools import islice
-from typing import TypeVar
 from weakref import WeakValueDictionary
 
 from hdfsd.base.errors import HdfsdError
@@ -23,7 +22,6 @@ from hdfsd.tools.mount.options import MountOptions
 from hdfsd.tools.mount.remote import Remote
 from hdfsd.tools.mount.status_cache import StatusCache
 
-T = TypeVar("T")
 SCAN_ENTRIES = 1000
 
 
@@ -123,7 +121,7 @@ class InodeTree:
             yield
             self._moves += 1
 
-    def despite_moves(self, request: Callable[[], T]) -> T:
+    def despite_moves[T](self, request: Callable[[], T]) -> T:
         """Repeats a request that has missed its path while this mount renamed a directory."""
         while True:
             moves = self._moves

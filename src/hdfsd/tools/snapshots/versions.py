@@ -85,7 +85,7 @@ def snapshots_in(directory: Place) -> list[Snapshot]:
     request = client_namenode.GetSnapshotListingRequestProto(snapshotRoot=directory.path)
     try:
         found = directory.hdfs.call_active("getSnapshotListing", request).snapshotList
-    except (NoSuchMethod, Unsupported):  # Before Hadoop 3.4, only the times tell the order.
+    except NoSuchMethod, Unsupported:  # Before Hadoop 3.4, only the times tell the order.
         entries = listing.handle.entries()
         return newest_first(Snapshot(one.modified_ms, one.name, one.modified_ms) for one in entries)
     except AccessControl:

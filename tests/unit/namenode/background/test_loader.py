@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Coroutine
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 
@@ -25,7 +25,6 @@ from tests.support.fakes.small_namenode import (
 )
 from tests.support.whole_steps import load_image
 
-T = TypeVar("T")
 CURRENT = "/name/current"
 IMAGE = "fsimage_%019d"
 ROOT_ID = InodeId(16385)
@@ -58,7 +57,7 @@ async def corrupt(made: LivingNameNode, name: str) -> None:
     await disk.write_atomic(f"{CURRENT}/{name}", changed)
 
 
-def after_some_life(story: Callable[[LivingNameNode], Coroutine[Any, Any, T]], **keys: str) -> T:
+def after_some_life[T](story: Callable[[LivingNameNode], Coroutine[Any, Any, T]], **keys: str) -> T:
     """A NameNode without HA that created /a, saved an image at 3, created /b, rolled, created
     /c, and crashed."""
 

@@ -167,7 +167,7 @@ def test_metasave_does_not_blame_the_next_block_in_a_row() -> None:
         bad = world.add_block(number)
         world.manager.redundancy.mark_corrupt(number, storage, bad, CorruptReason.REPORTED)
     report = MetaSave(world.manager, 1, str)
-    steps: Generator[None, None, None] = report.run(world.now_ms, 0)
+    steps: Generator[None] = report.run(world.now_ms, 0)
     while not (report.lines and report.lines[-1].startswith("Block=")):
         next(steps)
     world.manager.edits.remove_blocks([blocks.block_id(1)])

@@ -66,7 +66,7 @@ def test_others_have_a_turn_between_two_steps() -> None:
     async def story() -> None:
         order: list[str] = []
 
-        def work(name: str) -> Generator[None, None, None]:
+        def work(name: str) -> Generator[None]:
             for _ in range(3):
                 order.append(name)
                 yield
@@ -86,7 +86,7 @@ def test_half_of_the_time_is_left_to_calls(serving: bool, works: int) -> None:
         loop = asyncio.get_running_loop()
         state = busy(serving=serving)
 
-        def work() -> Generator[None, None, None]:
+        def work() -> Generator[None]:
             for _ in range(STEPS):
                 loop._now_s += STEP_S  # type: ignore[attr-defined]
                 yield
@@ -107,7 +107,7 @@ def test_work_that_fails_is_work_no_more() -> None:
     async def story() -> None:
         state = busy()
 
-        def work() -> Generator[None, None, None]:
+        def work() -> Generator[None]:
             yield
             raise IOFault("no luck")
 
@@ -176,7 +176,7 @@ def test_the_consumer_of_values_may_take_its_time() -> None:
             seen.append(value)
         assert seen == [1, 1]
 
-    def iter_values(state: SimpleNamespace) -> Generator[int, None, None]:
+    def iter_values(state: SimpleNamespace) -> Generator[int]:
         for _ in range(2):
             yield state.long_works
 

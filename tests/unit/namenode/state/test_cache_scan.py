@@ -4,7 +4,6 @@ numbers."""
 from __future__ import annotations
 
 from collections.abc import Generator
-from typing import TypeVar
 
 import pytest
 
@@ -16,10 +15,9 @@ from tests.support.sizes import SetSizes
 from tests.unit.namenode.services.test_client_caching import CachingRig
 
 c = client_namenode
-T = TypeVar("T")
 
 
-def run(work: Generator[None, None, T]) -> tuple[T, int]:
+def run[T](work: Generator[None, None, T]) -> tuple[T, int]:
     """The result and the number of pauses."""
     pauses = 0
     while True:

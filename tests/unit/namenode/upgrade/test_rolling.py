@@ -251,7 +251,7 @@ def test_an_interrupted_rollback_is_repeated(monkeypatch: pytest.MonkeyPatch) ->
             made.storage.image_dirs, made.storage.edits_dirs = ["/name"], ["/name"]
             try:
                 await rollback.work.run()
-            except (Crash, StorageError):
+            except Crash, StorageError:
                 assert rollback.work.was_interrupted or limit == 1
             else:
                 break

@@ -12,7 +12,7 @@ import operator
 import re
 import struct
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, TypeAlias
+from typing import Any
 
 from hdfsd.base.java.hash_map_order import TABLE_SIZE_MIN, hash_map_order
 from hdfsd.base.java.numbers import java_double, java_float
@@ -32,7 +32,7 @@ _ESCAPED = re.compile(r'["\\\x00-\x1f]')
 _SHORT_ESCAPES = {"\b": "\\b", "\t": "\\t", "\n": "\\n", "\f": "\\f", "\r": "\\r"}
 
 
-Json: TypeAlias = "str | Iterator[Json]"
+type Json = str | Iterator[Json]
 """A text, or its parts, which are read from the block as they are needed."""
 
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import bz2
 import lzma
-import sys
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Protocol
@@ -94,6 +93,7 @@ def _bzip2(chunks: Iterable[bytes]) -> Iterator[bytes]:
 
 def _zstandard(chunks: Iterable[bytes]) -> Iterator[bytes]:
     from compression import zstd
+
     return _streams(zstd.ZstdDecompressor, chunks)
 
 

@@ -42,7 +42,7 @@ def _gathered(lines: Iterator[bytes]) -> Iterator[bytes]:
             if len(piece) >= PIECE_BYTES:
                 yield bytes(piece)
                 piece.clear()
-    except (HdfsdError, OSError):
+    except HdfsdError, OSError:
         yield bytes(piece)
         raise
     yield bytes(piece)

@@ -9,7 +9,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial
 from string import punctuation
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import parse_qs, quote, urlencode, urlsplit
 
 from hdfsd.base.config.configuration import Configuration
@@ -33,7 +33,6 @@ from hdfsd.protocol.security.tokens.encoding import (
 )
 from hdfsd.protocol.wire.hadoop_versions import explained_operation
 
-T = TypeVar("T")
 Parameters = Mapping[str, object]
 """The parameters of a request. A value of None is left out, and a list repeats its parameter."""
 PREFIX = "/webhdfs/v1"
@@ -99,7 +98,7 @@ class WebHdfsClient:
     def close(self) -> None:
         self._connections.close()
 
-    def ask(
+    def ask[T](
         self,
         method: str,
         operation: str,

@@ -24,7 +24,7 @@ def fault(status: int, reason: str, body: bytes, request: str) -> RemoteFault:
         found = json.loads(body)["RemoteException"]
         java_class = str(found["javaClassName"])
         message = str(found["message"] or java_class)
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         kind = AccessControl if status == UNAUTHORIZED else IOFault
         return kind(f"Unexpected HTTP response: code={status}, {request}, message={reason}")
     return FileNotFound(message) if status == NOT_FOUND else RemoteFault.of(java_class, message)

@@ -7,7 +7,7 @@ import logging
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
-from typing import Protocol, TypeVar
+from typing import Protocol
 from urllib.parse import parse_qs, quote
 
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
@@ -42,15 +42,14 @@ NO_NAME = HttpResponse(
 )
 FAILURES = ("invalid", "unauthorized", "unauthenticated")
 METERS = (*dict.fromkeys(operation.meter for operation in OPERATIONS.values()), *FAILURES)
-T = TypeVar("T")
 
 
 class KeyStore(Protocol):
     """The durable keys. Both methods raise IOFault, and whatever `work` raises."""
 
-    async def read(self, work: Callable[[Keyring], T]) -> T: ...
+    async def read[T](self, work: Callable[[Keyring], T]) -> T: ...
 
-    async def change(self, work: Callable[[Keyring], tuple[Keyring, T]]) -> T:
+    async def change[T](self, work: Callable[[Keyring], tuple[Keyring, T]]) -> T:
         """Stores the keyring that `work` returns. Changes run one at a time."""
         ...
 

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from hdfsd import HADOOP_VERSION, __version__
 from hdfsd.daemons.web.metrics.object_names import MalformedName, NamePattern
 
-T = TypeVar("T")
 Attributes = Mapping[str, Any]
 Work = Generator[None, None, Attributes]
 """A generator that collects a bean's attributes in steps of a few milliseconds."""
@@ -59,7 +58,7 @@ def bean_of(one: Bean | Attributes) -> Bean:
     return Bean(one["name"], lambda: {key: one[key] for key in one if key != "name"})
 
 
-class Once(Generic[T]):
+class Once[T]:
     """A stepwise computation that runs only once, although several beans of a request need its
     result."""
 

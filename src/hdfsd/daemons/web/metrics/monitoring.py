@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from abc import abstractmethod
 from collections.abc import AsyncIterator, Generator, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.registry import Collector
@@ -34,7 +34,6 @@ _PROMETHEUS = {
     "Content-Type": "text/plain; version=0.0.4; charset=utf-8",
     "Cache-Control": "no-cache",
 }
-T = TypeVar("T")
 
 
 class Panel(Collector):
@@ -48,7 +47,7 @@ class SteppedCollector(Collector):
     """A collector whose metrics take so long to collect that it works in steps."""
 
     @abstractmethod
-    def prepare(self) -> Generator[None, None, None]:
+    def prepare(self) -> Generator[None]:
         """Collects the metrics in steps; `collect` is called afterwards."""
 
 
@@ -155,7 +154,7 @@ class _Pages:
         return {**found, **self._tags} if bean.record else found
 
 
-async def in_steps(work: Generator[None, None, T]) -> T:
+async def in_steps[T](work: Generator[None, None, T]) -> T:
     """Returns the value of a generator, and lets other tasks run between its steps."""
     while True:
         try:

@@ -100,7 +100,7 @@ class Explainer:
             report.transition_records = list(found.get("Transitions", ()))
             report.journals = list(found.get("Journals", ()))
             report.applied_txid = await read_last_txid(self._http, url, timeout_ms=TIMEOUT_MS)
-        except (HdfsdError, ValueError, TypeError):
+        except HdfsdError, ValueError, TypeError:
             return  # The rest of the report is shown even if the NameNode has no web pages.
 
 

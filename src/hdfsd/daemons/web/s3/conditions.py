@@ -21,7 +21,7 @@ def _is_modified(header: str | None, modified_ms: int) -> bool | None:
     try:
         date = parsedate_tz(header or "")
         return None if date is None else modified_ms // 1000 > mktime_tz(date)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
 
 

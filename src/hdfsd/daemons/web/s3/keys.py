@@ -74,7 +74,7 @@ class KeyFiles:
         file = await self._tree.files.open(path, 0, FILE_BYTES_MAX)
         try:
             return Key(**json.loads(b"".join([piece async for piece in file.pieces])))
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             raise CorruptData(path, 0, "this is no S3 key") from None
 
     async def all(self) -> AsyncIterator[tuple[str, Key]]:

@@ -121,7 +121,7 @@ class Etags:
         async def find(key: tuple[str, str], status: Status) -> None:
             try:
                 known[key] = etag_of(status, await tree.record(status), key[1])
-            except (AccessControl, FileNotFound):
+            except AccessControl, FileNotFound:
                 pass
 
         unknown = [pair for pair in zip(keys, statuses, strict=True) if pair[0] not in known]

@@ -220,7 +220,7 @@ async def _join(
     try:
         if sources:
             await tree.call("concat", client_namenode.ConcatRequestProto(trg=whole, srcs=sources))
-    except (errors.HadoopIllegalArgument, errors.SnapshotFault):
+    except errors.HadoopIllegalArgument, errors.SnapshotFault:
         # HDFS joins no files of an encryption zone or a snapshot, and none of different layouts.
         async with aclosing(_contents(tree, sources)) as pieces:
             await create(pieces)

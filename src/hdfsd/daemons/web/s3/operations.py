@@ -43,6 +43,8 @@ _ONLY_VALUE = {
 }
 _NEW = (METADATA, "x-amz-acl", "x-amz-storage-class")
 _COPY = (SOURCE, *(f"{SOURCE}-{name}" for name in OF_READS))
+_DIRECTIVES = tuple(f"x-amz-{of}-directive" for of in ("metadata", "tagging", "object-annotation"))
+"""No object has tags or annotations, so a copy obeys every directive about them."""
 _READ = (*OF_READS, "range", "if-range", "x-amz-checksum-mode")
 _LISTING = ("prefix", "delimiter", "encoding-type")
 _ALGORITHM, _KIND = "x-amz-checksum-algorithm", "x-amz-checksum-type"
@@ -120,7 +122,7 @@ _OPERATIONS: Mapping[str, tuple[Operation, ...]] = {
         Operation(
             "CopyObject",
             writes.copy_object,
-            headers=(*_NEW, *OF_WRITES, *_COPY, _ALGORITHM, "x-amz-metadata-directive"),
+            headers=(*_NEW, *OF_WRITES, *_COPY, _ALGORITHM, *_DIRECTIVES),
             is_long=True,
         ),
     ),
@@ -156,6 +158,6 @@ def operation_for(
         if name.startswith(("x-amz-", "if-", "range", "content-range")) and name not in _OF_ALL:
             if (METADATA if name.startswith(METADATA) else name) not in found.headers:
                 raise not_implemented(f"the header {name} for {found.name}")
-            if (only := _ONLY_VALUE.get(name, value)) != value:
+            if (only := _ONLY_VALUE.get(name, value)).lower() != value.lower():
                 raise not_implemented(f"the header {name}, except with the value {only}")
     return found

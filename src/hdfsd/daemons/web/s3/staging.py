@@ -102,7 +102,9 @@ def first_mode_for(target: Target, old: Status | None) -> int | None:
     """Returns the mode of an upload's file, or None for the usual one."""
     if _is_private(target):
         return 0o600
-    return old and first_mode(old.permission.perm, has_acl=bool(old.flags & Status.HAS_ACL))
+    if old is None:
+        return None
+    return first_mode(old.permission.perm, has_acl=bool(old.flags & Status.HAS_ACL))
 
 
 def _is_private(target: Target) -> bool:

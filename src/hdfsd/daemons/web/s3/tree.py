@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterator
-from contextlib import contextmanager
+from collections.abc import AsyncIterator
 from dataclasses import replace
 
 from hdfsd.base.config.settings.client import ClientSettings
-from hdfsd.base.errors import AccessControl, ParentNotDirectory
+from hdfsd.base.errors import AccessControl, ParentNotDirectory, RemoteFault
 from hdfsd.client.gateway.user_files import UserFiles
 from hdfsd.client.new_file import FLAGS, NewFile
 from hdfsd.daemons.web.s3.names import inode_path
@@ -30,17 +29,11 @@ def name_of(status: Status) -> str:
     return status.path.decode(errors="replace")
 
 
-@contextmanager
-def _unless_below_file() -> Iterator[None]:
-    """Suppresses the error for a path that leads through a file. NameNodes report it to ordinary
-    users as a missing permission."""
-    try:
-        yield
-    except ParentNotDirectory:
-        pass
-    except AccessControl as error:
-        if error.message.startswith("Permission denied") or "not a directory" not in error.message:
-            raise
+def _is_below_file(error: RemoteFault) -> bool:
+    """Returns whether a path leads through a file. NameNodes report that to ordinary users as a
+    missing permission."""
+    is_denial = error.message.startswith("Permission denied")
+    return "not a directory" in error.message and not is_denial
 
 
 class Tree:
@@ -52,7 +45,7 @@ class Tree:
 
     async def status(self, path: str, *, located: bool = False) -> Status | None:
         """Returns None for a missing path. With `located`, the status has the file's blocks."""
-        with _unless_below_file():
+        try:
             if located:
                 found = await self.call(
                     "getLocatedFileInfo",
@@ -61,8 +54,11 @@ class Tree:
             else:
                 request = client_namenode.GetFileInfoRequestProto(src=path)
                 found = await self.call("getFileInfo", request)
-            return found.fs if found.HasField("fs") else None
-        return None
+        except (AccessControl, ParentNotDirectory) as error:
+            if _is_below_file(error):
+                return None
+            raise
+        return found.fs if found.HasField("fs") else None
 
     async def page(self, path: str, after: bytes) -> tuple[list[Status], bool]:
         """Returns the next entries of a directory in the order of HDFS, and whether more follow.
@@ -70,11 +66,14 @@ class Tree:
         request = client_namenode.GetListingRequestProto(
             src=path, startAfter=after, needLocation=False
         )
-        with _unless_below_file():
+        try:
             listing = (await self.call("getListing", request)).dirList
-            if (rows := listing.partialListing[:]) and rows[0].path:
-                return rows, listing.remainingEntries > 0
-        return [], False
+        except (AccessControl, ParentNotDirectory) as error:
+            if _is_below_file(error):
+                return [], False
+            raise
+        rows = listing.partialListing[:]
+        return (rows, listing.remainingEntries > 0) if rows and rows[0].path else ([], False)
 
     async def children(self, path: str) -> AsyncIterator[Status]:
         after, has_more = b"", True

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Hashable
-from typing import Generic, TypeVar
 
 from hdfsd.base.ports.clock import Clock
 
 FRESH_MS = 1000
-T = TypeVar("T")
 
 
 class SharedAnswers:
@@ -40,7 +38,7 @@ class SharedAnswers:
             return await collect()
 
 
-class RecentAnswer(Generic[T]):
+class RecentAnswer[T]:
     """An answer from other daemons that is reused for `fresh_ms`, so that many open pages don't
     keep those daemons busy."""
 

@@ -10,7 +10,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from dataclasses import replace
-from typing import TypeVar
 
 from hdfsd.base.config.protection.token_signing import TokenSigning
 from hdfsd.base.errors import StorageError
@@ -20,8 +19,6 @@ from hdfsd.protocol.security.sasl import TokenOwner
 from hdfsd.protocol.security.tokens import znode_formats as formats
 from hdfsd.protocol.security.tokens.delegation import DelegationState, TokenLifetimes, TokenRules
 from hdfsd.protocol.security.tokens.encoding import parse_identifier
-
-T = TypeVar("T")
 
 
 class SharedIssuer:
@@ -149,7 +146,7 @@ class SharedIssuer:
         return f"{self._root}/{formats.KEYS}/{formats.KEY_PREFIX}{key_id}"
 
 
-def parsed(path: str, znode: Znode, parse: Callable[[bytes], T]) -> T:
+def parsed[T](path: str, znode: Znode, parse: Callable[[bytes], T]) -> T:
     """Returns the content of a znode. Raises StorageError if it has another format."""
     try:
         return parse(znode.data)

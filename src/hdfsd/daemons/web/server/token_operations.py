@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import logging
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.errors import (
     AccessControl,
@@ -30,7 +30,6 @@ from hdfsd.protocol.security.tokens.encoding import from_url_string, to_url_stri
 
 log = logging.getLogger(__name__)
 
-T = TypeVar("T")
 UNAVAILABLE = "The tokens in ZooKeeper can't be used now; the log of this server has the cause"
 GET, RENEW, CANCEL = "GETDELEGATIONTOKEN", "RENEWDELEGATIONTOKEN", "CANCELDELEGATIONTOKEN"
 METHODS: Mapping[str, str] = {GET: "GET", RENEW: "PUT", CANCEL: "PUT"}
@@ -104,7 +103,7 @@ class TokenOperations:
         return None
 
 
-async def _settled(result: Awaitable[T] | T) -> T:
+async def _settled[T](result: Awaitable[T] | T) -> T:
     """Returns the result of either kind of issuer. Raises RemoteFault."""
     if not isinstance(result, Awaitable):
         return result

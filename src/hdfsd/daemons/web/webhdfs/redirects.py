@@ -68,7 +68,7 @@ def redirected(operation: str) -> Callable[[Asked], Steps]:
     return steps
 
 
-def _require_active() -> Generator[Rpc, Any, None]:
+def _require_active() -> Generator[Rpc, Any]:
     """Raises StandbyError unless this NameNode is active. DataNodes may not have reported to any
     other yet, so only the active one may give a final error for a lack of them."""
     yield Rpc("msync", client_namenode.MsyncRequestProto())

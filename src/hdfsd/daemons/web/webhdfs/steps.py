@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Generator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from hdfsd.base.errors import IllegalArgument
 from hdfsd.daemons.web.webhdfs.parameters import Values
 from hdfsd.protocol.wire.messages import Message, hdfs
 
-AnyDataNode: TypeAlias = Callable[[str, Collection[str]], hdfs.DatanodeIDProto | None]
+type AnyDataNode = Callable[[str, Collection[str]], hdfs.DatanodeIDProto | None]
 """A function that returns a DataNode for new data, near a client's address and not excluded."""
 
 
@@ -99,12 +99,12 @@ class Redirect:
     headers: Mapping[str, str] = field(default_factory=dict)
 
 
-Reply: TypeAlias = Done | Redirect | bytes | Mapping[str, Any] | None
+type Reply = Done | Redirect | bytes | Mapping[str, Any] | None
 """The result of an operation. Bytes are encoded JSON."""
-Steps: TypeAlias = Generator[Rpc | ListRows | bytes, Any, Reply]
+type Steps = Generator[Rpc | ListRows | bytes, Any, Reply]
 """The generator of an operation. It yields bytes for the beginning of a long reply, which is sent
 while the rest is made."""
-Answer: TypeAlias = Callable[[Any, Asked], Reply]
+type Answer = Callable[[Any, Asked], Reply]
 
 
 @dataclass(frozen=True, slots=True)

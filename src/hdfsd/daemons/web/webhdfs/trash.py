@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import posixpath
 from collections.abc import Generator, Iterable, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from hdfsd.base.errors import AccessControl
 from hdfsd.daemons.web.webhdfs.json_status import MODE, Status, name_text
@@ -18,8 +18,8 @@ from hdfsd.protocol.wire.messages import client_namenode, encryption, hdfs
 
 TRASH = ".Trash"
 Json = dict[str, Any]
-Found: TypeAlias = Generator[Rpc, Any, list[Json]]
-Roots: TypeAlias = Generator[Rpc, Any, list[str]]
+type Found = Generator[Rpc, Any, list[Json]]
+type Roots = Generator[Rpc, Any, list[str]]
 
 
 def _root(asked: Asked) -> Steps:

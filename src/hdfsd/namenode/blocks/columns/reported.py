@@ -72,7 +72,8 @@ def _decode(encoded: bytes, size: int) -> tuple[Replicas, int] | None:
     values[::4] = (values[::4] >> 1) ^ -(values[::4] & 1)
     values[1::4] &= LENGTH_MASK
     values[3::4] &= STATE_MASK
-    return (Replicas(values), end) if int(values[3::4].max()) <= ReplicaState.TEMPORARY else None
+    is_valid = int(values[3::4].max()) <= ReplicaState.TEMPORARY
+    return (Replicas(values.view(np.uint64)), end) if is_valid else None
 
 
 def compare(table: BlockTable, storage: Storage, replicas: Replicas) -> tuple[Numbers, Mask, Mask]:

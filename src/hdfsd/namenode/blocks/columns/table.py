@@ -40,7 +40,8 @@ _KEYS_MAX = 1 << 16
 
 
 def take(column: array[int] | bytearray, rows: Numbers) -> NDArray[Any]:
-    return np.asarray(column).take(rows)
+    values: NDArray[Any] = np.asarray(column).take(rows)
+    return values
 
 
 def packed(rows: Numbers) -> array[int]:
@@ -75,7 +76,8 @@ def by_rule(rule: Callable[..., Any], *counts: NDArray[Any]) -> NDArray[Any]:
     used = (by_key >= 0).nonzero()[0]
     results = np.array(list(map(rule, *matrix[:, by_key[used]].tolist())), np.int16)
     by_key[used] = np.arange(len(used))
-    return results.T.take(by_key.take(keys).reshape(counts[0].shape), axis=-1)
+    found: NDArray[Any] = results.T.take(by_key.take(keys).reshape(counts[0].shape), axis=-1)
+    return found
 
 
 def among(keys: Numbers, *tables: Keys) -> Mask:

@@ -64,7 +64,7 @@ class BlockLifecycle:
             reconciler.standby = was_standby
             yield
 
-    def become_active(self, now_ms: int) -> Generator[None, None, None]:
+    def become_active(self, now_ms: int) -> Generator[None]:
         """Call this after the last edit is applied. It processes queued messages and marks every
         storage as stale until its next full report (P5). The returned steps fill the redundancy
         queues; run them in the background (namenode.state.background_work)."""
@@ -121,7 +121,7 @@ class BlockLifecycle:
         self._safe_mode.start(now_ms)
         self._populate_if_due()
 
-    def leave_safe_mode(self, now_ms: int, *, force: bool = False) -> Generator[None, None, None]:
+    def leave_safe_mode(self, now_ms: int, *, force: bool = False) -> Generator[None]:
         """Leaves safe mode at an administrator's command. Run the steps as with `become_active`.
         Without `force`, safe mode stays on if leaving it would delete replicas from the future."""
         self._datanodes.now_ms = now_ms
@@ -148,7 +148,7 @@ class BlockLifecycle:
     def _populate(self) -> None:
         self._scan = self._redundancy.populate()
 
-    def run_scan(self) -> Generator[None, None, None]:
+    def run_scan(self) -> Generator[None]:
         yield from self._scan
 
     @property

@@ -93,7 +93,7 @@ class ReplicaReports:
         for _ in self.process_changes(request, now_ms):
             pass
 
-    def process_changes(self, request: Changes, now_ms: int) -> Generator[None, None, None]:
+    def process_changes(self, request: Changes, now_ms: int) -> Generator[None]:
         """Processes an incremental report, and yields if it is long (P7).
 
         Raises IOFault for a node that is not registered. It does so too if the node registers or

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from itertools import chain
-from typing import TypeVar
 
 import numpy as np
 
@@ -13,10 +12,8 @@ from hdfsd.namenode.blocks.blockmap import BlockMap
 from hdfsd.namenode.blocks.columns.table import BlockTable
 from hdfsd.namenode.blocks.rowset import RowSet
 
-V = TypeVar("V")
 
-
-class BlockQueue(Mapping[BlockId, V]):
+class BlockQueue[V](Mapping[BlockId, V]):
     """A view of `rows` by block id. Its owner removes a row before the block map does."""
 
     def __init__(self, blocks: BlockMap, rows: RowSet, value_of: Callable[[int], V]) -> None:

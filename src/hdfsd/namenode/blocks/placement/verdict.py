@@ -6,7 +6,7 @@ Behaviour: verifyBlockPlacement and isMovable of Hadoop's placement policies.
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from typing import NamedTuple, Protocol, TypeVar
+from typing import NamedTuple, Protocol
 
 from hdfsd.base.config.replicas.placement import PlacementPolicy
 from hdfsd.base.twins import restated_in
@@ -23,9 +23,6 @@ class Located(Protocol):
     @property
     def domain(self) -> str:
         """The upgrade domain. A DataNode without one forms a domain of its own."""
-
-
-L = TypeVar("L", bound=Located)
 
 
 class Place(NamedTuple):
@@ -130,12 +127,14 @@ def worths(policy: PlacementPolicy, places: Sequence[Located], replication: int)
     ]
 
 
-def removable(policy: PlacementPolicy, places: Sequence[L], replication: int) -> list[L]:
+def removable[L: Located](
+    policy: PlacementPolicy, places: Sequence[L], replication: int
+) -> list[L]:
     """Returns the places of which one may lose its replica."""
     return least_needed(places, worths(policy, places, replication))
 
 
-def least_needed(places: Sequence[L], ratings: Sequence[Worth]) -> list[L]:
+def least_needed[L: Located](places: Sequence[L], ratings: Sequence[Worth]) -> list[L]:
     """Returns the places with the lowest rating, without breaking ties."""
     least = min(ratings, default=())[:-1]
     return [place for place, worth in zip(places, ratings) if worth[:-1] == least]

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import TypeVar
 
 from hdfsd.base.config.replicas.placement import PlacementPolicy
 from hdfsd.base.twins import restated_in
@@ -17,8 +16,6 @@ from hdfsd.namenode.blocks.placement.verdict import shortfall
 from hdfsd.namenode.blocks.striped.census import Census, Unit
 from hdfsd.protocol.wire.storage_policies import ALL_SSD, COLD, HOT, BlockStoragePolicy
 
-N = TypeVar("N", int, Numbers)
-
 
 def striped_policy(policy: BlockStoragePolicy) -> BlockStoragePolicy:
     """Returns the storage policy that applies to a group. Units are equals, so a policy that treats
@@ -26,7 +23,7 @@ def striped_policy(policy: BlockStoragePolicy) -> BlockStoragePolicy:
     return policy if policy in (COLD, ALL_SSD) else HOT
 
 
-def faults_of(lacking: tuple[N, N], placed_units: N, used_nodes: N) -> N:
+def faults_of[N: (int, Numbers)](lacking: tuple[N, N], placed_units: N, used_nodes: N) -> N:
     """Measures how badly a group is spread: the lacking racks and upgrade domains, plus the units
     that would have to move so that no DataNode has two. It takes numbers or arrays."""
     return lacking[0] + lacking[1] + placed_units - used_nodes

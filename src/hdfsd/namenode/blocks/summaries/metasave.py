@@ -27,7 +27,7 @@ _SHORT_STATES = {
     _States.ENTERING_MAINTENANCE: "EM",
     _States.IN_MAINTENANCE: "IM",
 }
-Lines = Generator[None, None, None]
+Lines = Generator[None]
 """Work that adds lines in steps."""
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -34,8 +34,8 @@ from hdfsd.protocol.wire.messages import fsimage as pb
 _RECORD_BYTES_MIN = 5
 _FILE_BYTES_END = 1 << 44
 """A longer file is parsed by itself, because its space might overflow a column."""
-Inode: TypeAlias = pb.INodeSection.INode
-Column: TypeAlias = NDArray[Any]
+Inode = pb.INodeSection.INode
+type Column = NDArray[Any]
 
 
 @dataclass(slots=True)

@@ -65,7 +65,7 @@ def _restore_columns(
         return range(len(starts))
     try:
         columns = columns_of(data, found, names, unpacker)
-    except (KeyError, ValueError, DecodeError):
+    except KeyError, ValueError, DecodeError:
         return range(len(starts))
     if not inode_columns.restore(namespace, columns):
         return range(len(starts))

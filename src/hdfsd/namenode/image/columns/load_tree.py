@@ -152,7 +152,7 @@ class TreeLoader:
         rows = np.repeat(files, counts)
         try:
             columns = columns_of(data, found, [b""] * len(rows), self._unpacker)
-        except (KeyError, ValueError, DecodeError):
+        except KeyError, ValueError, DecodeError:
             return None, range(len(inode_ids))
         columns.ids = np.asarray(ns.ids)[rows]
         columns.block_counts, columns.blocks = _cut(*blocks_of(ns, rows), sizes)

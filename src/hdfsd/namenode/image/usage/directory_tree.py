@@ -6,13 +6,13 @@ depth, because the ancestors at the distances 1, 2, 4 and so on are known.
 
 from __future__ import annotations
 
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-Indexes: TypeAlias = NDArray[np.int32]
-Values: TypeAlias = NDArray[np.int64]
+type Indexes = NDArray[np.int32]
+type Values = NDArray[np.int64]
 
 
 class DirectoryTree:

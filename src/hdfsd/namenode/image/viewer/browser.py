@@ -7,7 +7,7 @@ image when it is asked for.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any, TypeAlias
+from typing import Any
 
 from hdfsd.base.errors import CorruptData, FileNotFound
 from hdfsd.base.ids import ROOT_INODE_ID
@@ -22,8 +22,8 @@ from hdfsd.namenode.namespace.state.acl import entry_text
 from hdfsd.protocol.wire.integers import int64
 from hdfsd.protocol.wire.messages import fsimage as pb
 
-Json: TypeAlias = dict[str, Any]
-Inode: TypeAlias = pb.INodeSection.INode
+type Json = dict[str, Any]
+Inode = pb.INodeSection.INode
 _INODE = pb.INodeSection.INode
 STRIPED_REPLICATION = 1
 

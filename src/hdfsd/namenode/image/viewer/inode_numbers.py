@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Callable, Sequence
-from typing import Protocol, TypeAlias
+from typing import Protocol
 
 import numpy as np
 from numpy.typing import NDArray
 
 from hdfsd.base.config.sizes import ORDINARY, Sizes
 
-Numbers: TypeAlias = NDArray[np.uint64]
+type Numbers = NDArray[np.uint64]
 
 
 class Column(Protocol):
@@ -26,7 +26,7 @@ class Column(Protocol):
         ...
 
 
-MakeColumn: TypeAlias = Callable[[], Column]
+type MakeColumn = Callable[[], Column]
 
 
 class MemoryColumn:

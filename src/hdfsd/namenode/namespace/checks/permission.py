@@ -10,7 +10,7 @@ import sys
 from array import array
 from collections.abc import Generator, Iterator
 from functools import lru_cache
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from hdfsd.base import native
 from hdfsd.base.containers.column_values import divided, values_at
@@ -231,7 +231,7 @@ class CheckedSubtree(NamedTuple):
     bits: int
 
 
-SubtreeCheck: TypeAlias = Generator[None, None, CheckedSubtree]
+type SubtreeCheck = Generator[None, None, CheckedSubtree]
 """A generator that checks a large tree in steps."""
 
 
@@ -358,7 +358,7 @@ def unlike_directories(ns: Namespace, top: int, budget: int) -> list[int]:
 
 def check_snapshot_subtree(
     ns: Namespace, who: Principal, top: int, snapshot_id: int, bits: int
-) -> Generator[None, None, None]:
+) -> Generator[None]:
     """Checks a tree as a snapshot contains it, in steps. The caller must stop if the snapshot is
     deleted in a pause."""
 

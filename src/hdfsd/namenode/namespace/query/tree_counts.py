@@ -89,7 +89,7 @@ def depends_on_cleanup(ns: Namespace, at: Resolved) -> bool:
     return any(row in table for row in ns.subtree(at.row) for table in tables)
 
 
-def _in_steps(ns: Namespace, costs: Iterator[int]) -> Generator[None, None, None]:
+def _in_steps(ns: Namespace, costs: Iterator[int]) -> Generator[None]:
     """Pauses whenever the work has cost as much as a step may."""
     spent = 0
     for cost in costs:

@@ -169,7 +169,7 @@ def _are(ns: Namespace, rows: Integers, kind: int) -> Flags:
 
 
 def _parents(ns: Namespace, rows: Integers) -> Integers:
-    return np.asarray(ns.parents)[rows].astype(np.int64)
+    return np.asarray(np.asarray(ns.parents)[rows], np.int64)
 
 
 def _are_unused(is_deleted: Flags | bool, has_versions: Flags) -> Flags:

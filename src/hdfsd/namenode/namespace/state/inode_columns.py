@@ -103,7 +103,9 @@ def block_counts(ns: Namespace, rows: Integers) -> Integers:
     ids = np.asarray(ns.blocks.ids)[rows]
     if DIRECTORY in (kinds := np.asarray(ns.kinds)[rows]).tobytes():
         ids[kinds == DIRECTORY] = NO_BLOCK
-    return np.where(ids == MANY_BLOCKS, np.asarray(ns.blocks.lengths)[rows], ids != NO_BLOCK)
+    return np.asarray(
+        np.where(ids == MANY_BLOCKS, np.asarray(ns.blocks.lengths)[rows], ids != NO_BLOCK), np.int64
+    )
 
 
 def blocks_of(ns: Namespace, rows: Integers) -> tuple[Integers, Integers]:

@@ -11,7 +11,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable
-from typing import Generic, TypeVar
 
 from hdfsd.base.last_good import Fetched, LastGood
 from hdfsd.base.ports.clock import Clock
@@ -24,10 +23,9 @@ from hdfsd.base.ports.groups import (
 )
 
 log = logging.getLogger("hdfsd.rpc.access.group_cache")
-V = TypeVar("V")
 
 
-class GroupCache(Generic[V]):
+class GroupCache[V]:
     """A cache of users' groups. A caller first calls `look_up` and awaits the result unless it is
     None. The caller can then read `answers` without waiting."""
 

@@ -128,7 +128,7 @@ class ClientHandshake:
                 if mapped is None or (configured := await self._configured(offered)) == mapped:
                     raise
                 context, token = await login.initiate(configured)
-            except (KerberosFailed, ConnectFailed):
+            except KerberosFailed, ConnectFailed:
                 raise error from None
         self._initiate(offer, token)
         try:

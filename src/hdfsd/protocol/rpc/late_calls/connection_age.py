@@ -25,6 +25,6 @@ def age_ns(transport: asyncio.BaseTransport) -> int:
     try:
         info = connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _TCP_INFO.size)
         queued_ms, repeats = _TCP_INFO.unpack(info)
-    except (AttributeError, OSError, struct.error):
+    except AttributeError, OSError, struct.error:
         return 0
     return int(max(queued_ms - TICK_MS, 0) + (HANDSHAKE_MS_MAX if repeats else 0)) * 1_000_000

@@ -17,5 +17,5 @@ def has_left(transport: asyncio.BaseTransport) -> bool:
     connection = transport.get_extra_info("socket")
     try:
         return bool(connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1) != _ESTABLISHED)
-    except (AttributeError, OSError):
+    except AttributeError, OSError:
         return False

@@ -10,23 +10,22 @@ from __future__ import annotations
 from collections import OrderedDict
 from collections.abc import Hashable
 from dataclasses import dataclass, field
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from hdfsd.protocol.rpc.scheduling.priorities import Priorities, Served
 from hdfsd.protocol.rpc.scheduling.settings import QueueSettings
 
-L = TypeVar("L", bound=Hashable)
 TURN_CALLS = 16
 """The number of calls in a user's turn. A level gets as many turns in a row as its weight says."""
 
 
-class Turn(NamedTuple, Generic[L]):
+class Turn[L: Hashable](NamedTuple):
     line: L
     calls_max: int
 
 
 @dataclass(slots=True)
-class _User(Generic[L]):
+class _User[L: Hashable]:
     level: int
     lines: OrderedDict[L, int] = field(default_factory=OrderedDict)
     """The lines that are ready, each with its number of waiting calls."""
@@ -34,7 +33,7 @@ class _User(Generic[L]):
     calls_left: int = TURN_CALLS
 
 
-class FairQueue(Generic[L]):
+class FairQueue[L: Hashable]:
     def __init__(self, settings: QueueSettings, now_ms: int) -> None:
         self.settings = settings
         self.revision = 1

@@ -87,7 +87,7 @@ def _rsa_key(text: str) -> Any:
             key = load_der_x509_certificate(content).public_key()
         except ValueError:
             key = load_der_public_key(content)
-    except (ValueError, UnsupportedAlgorithm):
+    except ValueError, UnsupportedAlgorithm:
         key = None
     if not isinstance(key, RSAPublicKey):
         raise ConfigError(

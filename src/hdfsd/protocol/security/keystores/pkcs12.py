@@ -83,7 +83,7 @@ def private_key(entry: KeyEntry, password: str) -> bytes:
             return entry.sealed
         algorithm, sealed = der.members(entry.sealed)
         return _decrypted(algorithm, der.octets(sealed), password)
-    except (LookupError, ValueError):
+    except LookupError, ValueError:
         raise BadStore("the private key can't be opened with this password") from None
 
 

@@ -12,7 +12,6 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from enum import IntEnum
 from functools import lru_cache
-from typing import TypeVar
 
 from hdfsd.base.errors import InvalidToken
 from hdfsd.base.tokens import Token
@@ -29,8 +28,6 @@ IDENTIFIER_BYTES_MAX = 65_536
 _USUAL_RIGHTS_BYTES_MAX = 512
 _SHOWN_MAX = 1000
 _BLOCK_ID_TAG = b"\x28"
-
-T = TypeVar("T")
 
 
 class AccessMode(IntEnum):
@@ -95,7 +92,7 @@ class BlockTokenIdentifier:
                 raise ValueError("the identifier is too long")
             # The legacy encoding begins with the length of a number, which is a negative byte.
             return _from_protobuf(data) if 0 < data[0] < 128 else _from_legacy(data)
-        except (ValueError, LookupError, DecodeError):
+        except ValueError, LookupError, DecodeError:
             cause = "" if data else ": the request has no block token"
             raise InvalidToken(f"Unable to de-serialize block token identifier{cause}") from None
 
@@ -205,7 +202,7 @@ def _write_list(write: Callable[[str], bytes], items: Sequence[str]) -> bytes:
 
 
 @restated_in("datanode::token_checks::list")
-def _read_list(
+def _read_list[T](
     data: bytes, pos: int, read: Callable[[bytes, int], tuple[T, int]]
 ) -> tuple[list[T], int]:
     """Reads a list. Hadoop 2 ends an identifier before the lists of storages."""

@@ -42,7 +42,7 @@ def parse_token_file(data: bytes) -> dict[str, Token]:
         raise InvalidToken("Unknown version in token storage.")
     try:
         return read(data, start)
-    except (ValueError, DecodeError):
+    except ValueError, DecodeError:
         raise InvalidToken("The token storage is damaged or cut short.") from None
 
 

@@ -24,7 +24,7 @@ def run_tool(
     try:
         with cleaning_up_at_signals():
             return work()
-    except (ConfigError, InvariantBroken):
+    except ConfigError, InvariantBroken:
         raise
     except HdfsdError as error:
         fault = error if isinstance(error, RemoteFault) else IOFault(str(error))

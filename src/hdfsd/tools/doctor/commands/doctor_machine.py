@@ -18,7 +18,6 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 import psutil
 
@@ -40,8 +39,6 @@ from hdfsd.tools.doctor.collector import hosts, members
 from hdfsd.tools.doctor.description import Directory, Machine
 from hdfsd.tools.doctor.rules.machine_rules import DATANODE, JOURNALNODE, NAMENODE
 
-K = TypeVar("K")
-T = TypeVar("T")
 SMALL_FILE_BYTES_MAX = 1 << 14
 READ_BY_OTHERS = 0o044
 SHARED = "shared edits"
@@ -105,7 +102,7 @@ def _login_errors(logins: Mapping[str, Callable[[], str]], limit_s: float) -> di
     return {daemon: error for daemon in logins if (error := errors.get(daemon, silent))}
 
 
-def _in_time(calls: Mapping[K, Callable[[], T]], limit_s: float) -> dict[K, T]:
+def _in_time[K, T](calls: Mapping[K, Callable[[], T]], limit_s: float) -> dict[K, T]:
     """Runs the calls in threads and returns the results that arrive within the limit. A thread that
     hangs does not keep the command from ending."""
     results: dict[K, T] = {}
@@ -125,7 +122,7 @@ def _in_time(calls: Mapping[K, Callable[[], T]], limit_s: float) -> dict[K, T]:
 def _addresses_of(host: str) -> Sequence[str]:
     try:
         found = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return ()
     return tuple(dict.fromkeys(str(info[4][0]) for info in found))
 

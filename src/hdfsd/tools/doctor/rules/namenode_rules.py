@@ -273,7 +273,7 @@ def _txid(node: NameNode) -> int:
     try:
         known = json.loads(node.bean("NameNodeInfo").get("JournalTransactionInfo") or "{}")
         return int(known.get("LastAppliedOrWrittenTxId", -1))
-    except (ValueError, TypeError, AttributeError):
+    except ValueError, TypeError, AttributeError:
         return -1
 
 

@@ -51,7 +51,7 @@ def local_time(time_ms: int, precision: str = "milliseconds") -> str:
     """Formats a time with its offset. With milliseconds, `--at` finds a snapshot by this text."""
     try:
         return datetime.fromtimestamp(time_ms / 1000).astimezone().isoformat(timespec=precision)
-    except (ValueError, OverflowError, OSError):  # Users may give a file any time.
+    except ValueError, OverflowError, OSError:  # Users may give a file any time.
         return f"{time_ms} ms"
 
 

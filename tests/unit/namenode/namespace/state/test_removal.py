@@ -7,7 +7,6 @@ from collections import Counter
 from collections.abc import Generator, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import TypeVar
 
 import pytest
 
@@ -34,7 +33,6 @@ from tests.support.usage_from_scratch import check_usage, used_below
 
 SSD, ALL_SSD = 1, 12
 SEEDS = 25
-T = TypeVar("T")
 
 
 class Twins(Walk):
@@ -210,7 +208,7 @@ def test_a_quota_is_free_at_once() -> None:
     assert usage.fileAndDirectoryCount == 1
 
 
-def value_of(work: Generator[None, None, T]) -> T:
+def value_of[T](work: Generator[None, None, T]) -> T:
     while True:
         try:
             next(work)

@@ -24,7 +24,7 @@ class ClusterMetrics(SteppedCollector):
         self._totals = DataNodeTotals()
         self._overdue_policies = 0
 
-    def prepare(self) -> Generator[None, None, None]:
+    def prepare(self) -> Generator[None]:
         self._totals = yield from totals_of(self._state.blocks, self._clock.now_ms())
         now_ms = self._clock.wall_ms()
         self._overdue_policies = yield from overdue_policies(self._state.namespace, now_ms)

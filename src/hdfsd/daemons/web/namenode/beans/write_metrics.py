@@ -20,7 +20,7 @@ class WriteMetrics(SteppedCollector):
         self._defaults = defaults
         self._writable = 0
 
-    def prepare(self) -> Generator[None, None, None]:
+    def prepare(self) -> Generator[None]:
         self._writable = yield from writable_nodes(self._state.blocks, self._defaults.block_size)
 
     def collect(self) -> Iterator[Metric]:

@@ -7,7 +7,6 @@ erasure coding policies.
 from __future__ import annotations
 
 from dataclasses import dataclass, fields, replace
-from typing import TypeVar
 
 from hdfsd.base.errors import InvariantBroken
 from hdfsd.journal.editlog import ops
@@ -21,8 +20,6 @@ from hdfsd.protocol.erasure.layout import BUILT_IN, UNITS_MAX, Layout
 from hdfsd.protocol.erasure.policies import described
 from hdfsd.protocol.security.tokens.delegation import DelegationState
 from hdfsd.protocol.wire.messages import hdfs
-
-_Record = TypeVar("_Record", CachePool, CacheDirective)
 
 EC_DISABLED, EC_ENABLED, EC_REMOVED = 1, 2, 3
 """The values of HdfsProtos.ErasureCodingPolicyState."""
@@ -207,7 +204,7 @@ def ec_policy_name(schema: ErasureCodingPolicy) -> str:
     return layout_of_schema(schema).name
 
 
-def _changed(old: _Record, new: _Record) -> _Record:
+def _changed[Record: (CachePool, CacheDirective)](old: Record, new: Record) -> Record:
     """Returns `old` with the attributes that are set in `new`."""
     given = {f.name: value for f in fields(new) if (value := getattr(new, f.name)) is not None}
     return replace(old, **given)
