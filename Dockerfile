@@ -1,16 +1,16 @@
 # The image of hdfsd. docs/users/containers.md explains its use.
 
-FROM rust:1-slim-bookworm AS build
-RUN apt-get update && apt-get install -y --no-install-recommends python3-venv
+FROM rust:1.100-slim-bookworm AS build
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates python3-venv
 WORKDIR /source
 COPY . .
 # HDFSD_NATIVE=1 makes the build fail if the extension can't be compiled.
 RUN sed -n 's/ \\$//; /==/p' requirements.lock > /tmp/versions.txt \
-    && python3 -m venv /opt/hdfsd \
-    && HDFSD_NATIVE=1 /opt/hdfsd/bin/pip install --no-cache-dir -c /tmp/versions.txt .
+    && scripts/from-conda-forge /opt/hdfsd "python=$(cat .python-version)" pip \
+    && HDFSD_NATIVE=1 /opt/hdfsd/bin/pip install --no-cache-dir -c /tmp/versions.txt '.[s3]'
 
 FROM debian:bookworm-slim
-RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates curl python3 tini \
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates curl tini \
     && rm -rf /var/lib/apt/lists/*
 COPY --from=build /opt/hdfsd /opt/hdfsd
 COPY container/hdfsd-entrypoint container/hdfsd-healthcheck /usr/local/bin/

@@ -1,11 +1,13 @@
-# An HA cluster: three ZooKeeper servers, three JournalNodes, two NameNodes and three DataNodes.
-# Start it with `docker compose up --wait`. docs/users/containers.md explains how to connect.
+# An HA cluster: three ZooKeeper servers, three JournalNodes, two NameNodes, three DataNodes and an S3
+# gateway. Start it with `docker compose up --wait`; docs/users/containers.md says how to connect.
 name: hdfsd
 
 # src/hdfsd/base/config/site_defaults.py has the source of these settings.
 x-settings: &settings
   CORE-SITE.XML_fs.defaultFS: hdfs://hdfsd
   CORE-SITE.XML_ha.zookeeper.quorum: zk1:2181,zk2:2181,zk3:2181
+  CORE-SITE.XML_hadoop.proxyuser.s3.hosts: "*"
+  CORE-SITE.XML_hadoop.proxyuser.s3.users: "*"
   HDFS-SITE.XML_dfs.nameservices: hdfsd
   HDFS-SITE.XML_dfs.ha.namenodes.hdfsd: nn1,nn2
   # Daemons of one role have different ports, so that one host can publish them all.
@@ -143,6 +145,13 @@ services:
       HDFS-SITE.XML_dfs.datanode.address: 0.0.0.0:9886
       HDFS-SITE.XML_dfs.datanode.ipc.address: 0.0.0.0:9887
     healthcheck: {test: [CMD, hdfsd-healthcheck, "9884"]}
+
+  s3:
+    <<: *hdfsd
+    hostname: s3
+    depends_on: [nn1, nn2]
+    command: [hdfsd, s3]
+    ports: ["127.0.0.1:9878:9878"]
 
 volumes:
   zk1:

@@ -36,6 +36,11 @@ NETTY_CODEC = "/usr/share/java/netty-codec.jar"
 """What Debian's ZooKeeper needs for TLS and does not name."""
 ZOOKEEPER_MAIN = "org.apache.zookeeper.server.ZooKeeperServerMain"
 
+JDK = Path("/usr/lib/jvm/default-java")
+"""Debian's JDK, which `make` chooses too. Hadoop 3.4 fails from Java 23 on."""
+if JDK.exists() and os.environ.get("JAVA_HOME") != str(JDK):
+    os.environ |= {"JAVA_HOME": str(JDK), "PATH": f"{JDK}/bin:{os.environ['PATH']}"}
+
 # The same examples every time, and no deadline on a machine that is shared.
 hypothesis.settings.register_profile("hdfsd", derandomize=True, deadline=None, max_examples=60)
 hypothesis.settings.load_profile("hdfsd")

@@ -44,6 +44,8 @@ data:
       <property><name>ipc.client.rpc-timeout.ms</name><value>2000</value></property>
       <property><name>ipc.client.connect.timeout</name><value>800</value></property>
       <property><name>ipc.client.connect.max.retries.on.timeouts</name><value>2</value></property>
+      <property><name>hadoop.proxyuser.s3.hosts</name><value>*</value></property>
+      <property><name>hadoop.proxyuser.s3.users</name><value>*</value></property>
     </configuration>
   hdfs-site.xml: |
     <configuration>

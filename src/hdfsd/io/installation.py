@@ -7,7 +7,7 @@ import sys
 from importlib.util import find_spec
 
 PACKAGE_PREFIX = "/usr/lib/hdfsd"
-PACKAGED = ("pyarrow", "pyfuse3", "s3fs")
+PACKAGED = ("awscrt", "botocore", "pyarrow", "pyfuse3", "s3fs")
 """The optional libraries that `packaging/debian/build` includes."""
 
 

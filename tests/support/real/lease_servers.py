@@ -141,7 +141,8 @@ class Kubernetes(Servers):
             f"contexts: [{{name: x, context: {{cluster: c, user: u, namespace: {NAMESPACE}}}}}]\n"
         )
         self.start()
-        self.control("apply", "--validate=strict", "--warnings-as-errors", "-f", str(MANIFESTS))
+        files = (f"--filename={one}" for one in (MANIFESTS, MANIFESTS.with_name("s3.yaml")))
+        self.control("apply", "--validate=strict", "--warnings-as-errors", *files)
         (self.root / "token").write_text(self.control("create", "token", ACCOUNT))
         (self.root / "namespace").write_text(NAMESPACE)
         self.keys = {

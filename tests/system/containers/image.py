@@ -134,6 +134,7 @@ def ignored_files(directory: str, names: list[str]) -> list[str]:
     return [
         name
         for name in names
+        if f"!{name}" not in patterns
         for pattern in patterns
         if fnmatch(str(Path(directory, name).relative_to(ROOT)), pattern.replace("**/", "*"))
     ]

@@ -32,7 +32,7 @@ def lines_of_command(machine: Stage, user: str, command: str = DEMO) -> list[str
 
 
 def test_a_user_without_rights_is_told_all_packages_at_once(machine: Stage) -> None:
-    advice = "Install them with: apt-get install make python3 python3-venv"
+    advice = "Install them with: apt-get install make python3-venv"
     assert lines_of_command(machine, "ann")[-2:] == [advice, "exit 1"]
 
 

@@ -249,6 +249,10 @@ def test_the_services_of_compose_survive_a_namenode(
         containers["nn1"].process.wait()
         wait_for_active("nn2")
         assert on_host(*as_superuser, *native_round_trip("hdfs://hdfsd", "/c", conf)) == "native"
+        created = output_of(containers["s3"].run("hdfsd", "s3", "keys", "create", "ann"))
+        key = ":".join(line.partition("=")[2] for line in created.split())
+        signed = ("--aws-sigv4", "aws:amz:any:s3", "-Hx-amz-content-sha256: UNSIGNED-PAYLOAD")
+        assert "<ID>ann</ID>" in on_host("curl", "-fsS", "-u", key, *signed, "http://s3:9878/")
         start("nn1")
         wait_until_healthy("nn1")
         assert containers["nn2"].stop() == 0

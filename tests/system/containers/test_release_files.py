@@ -35,8 +35,9 @@ with Cluster(datanodes=1, settings=patient, timeout=300) as cluster:
 """
 """The program does not use `Daemon.kill`, which recognises the launcher by its start time. Under
 qemu, a process reads a false start time for itself."""
+PYTHON_VERSION = (ROOT / ".python-version").read_text().strip()
 ARM_PYTHON = """#!/bin/sh
-PYTHONHOME={root}/usr exec {qemu} -L {root} -0 "$0" {root}/usr/bin/python3.11 "$@"
+PYTHONHOME={root}/env exec {qemu} -L {root} -0 "$0" {root}/env/bin/python3 "$@"
 """
 """Python takes this script for its executable, so its children are emulated too."""
 
@@ -65,8 +66,9 @@ def version_after_a_failover(machine: Stage, python: str) -> str:
 def install_with_pip(machine: Stage, file: Path) -> str:
     """Installs the file without a compiler, and returns the environment's Python."""
     shutil.copy(file, machine.root)
-    run_step(machine, "apt-get install -y --no-install-recommends python3-venv")
-    run_step(machine, f"python3 -m venv /env && /env/bin/pip install /{file.name}")
+    shutil.copytree(ROOT / "scripts", machine.root / "scripts")
+    run_step(machine, f"/scripts/from-conda-forge /env python={PYTHON_VERSION} pip")
+    run_step(machine, f"/env/bin/pip install /{file.name}")
     return "/env/bin/python"
 
 
@@ -105,16 +107,21 @@ def test_the_wheel_for_arm_in_an_emulator(
 ) -> None:
     qemu = need_program("qemu-aarch64-static", "qemu-user-static")
     root, downloads, python = tmp_path / "arm", tmp_path / "downloads", tmp_path / "python"
-    options = "--download-only", "--arch=arm64", "--variant=minbase", "--include=python3"
+    options = "--download-only", "--arch=arm64", "--variant=minbase"
     run(need_program("debootstrap", "debootstrap"), *options, "bookworm", downloads)
     for package in downloads.glob("var/cache/apt/archives/*.deb"):
         run("dpkg", "--extract", package, root)
+    run(
+        *(need_program("micromamba", "micromamba"), "create", "-qy", "--no-pyc", "-p", root / "env"),
+        *("--platform=linux-aarch64", "--override-channels", "-c", "conda-forge"),
+        f"python={PYTHON_VERSION}",
+    )
     (wheel,) = dist.glob("*_aarch64.whl")
     platforms = (f"--platform=manylinux_2_{minor}_aarch64" for minor in range(17, 37))
     run(
         *(sys.executable, "-m", "pip", "install", wheel, "--only-binary=:all:"),
-        *("--python-version=3.11", "--platform=manylinux2014_aarch64", *platforms),
-        f"--target={root}/usr/lib/python3/dist-packages",
+        *(f"--python-version={PYTHON_VERSION}", "--platform=manylinux2014_aarch64", *platforms),
+        f"--target={root}/env/lib/python{PYTHON_VERSION}/site-packages",
     )
     python.write_text(ARM_PYTHON.format(root=root, qemu=qemu))
     python.chmod(0o755)

@@ -132,7 +132,7 @@ def test_the_package_serves_through_restarts_and_repairs(
     for name in NAMES:
         shutil.copy(package, hosts.file(name, "/root"))
     run_at_once(hosts, *procedure("deployment", "1. Install"))
-    assert hosts.must("node1", "readlink /usr/lib/hdfsd/bin/python3") == "/usr/bin/python3\n"
+    assert hosts.must("node1", "realpath /usr/lib/hdfsd/bin/python3").startswith("/usr/lib/hdfsd/")
     assert "Native extension: present" in "".join(run_in_order(hosts, *commands_of(PAGE)))
 
     def assert_healthy() -> None:

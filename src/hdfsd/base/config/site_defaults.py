@@ -33,12 +33,17 @@ COMMON: Mapping[str, str] = {
     **RECOMMENDED,
 }
 
+_FOR_S3 = {"hadoop.proxyuser.s3.hosts": "*", "hadoop.proxyuser.s3.users": "*"}
+"""The rules for S3 gateways in containers, whose addresses change."""
+
 COMPOSE: Differences = {
+    **_FOR_S3,
     # Clients on the host reach the published ports by name, but not the containers' addresses.
     "dfs.client.use.datanode.hostname": "true",
 }
 
 KUBERNETES: Differences = {
+    **_FOR_S3,
     # A Lease replaces ZooKeeper, and a Service follows the active NameNode.
     "hdfsd.ha.kubernetes.enabled": "true",
     "hdfsd.ha.kubernetes.service": "active",

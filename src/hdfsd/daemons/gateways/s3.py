@@ -28,6 +28,8 @@ from hdfsd.daemons.web.metrics.common_beans import CommonBeans
 from hdfsd.daemons.web.metrics.monitoring import monitoring_routes
 from hdfsd.daemons.web.server.router import Router
 from hdfsd.io.http.server_and_client import RealHttpServer
+from hdfsd.io.installation import how_to_install
+from hdfsd.io.process.code_copy import run_from_copy
 from hdfsd.io.process.process_figures import this_process
 from hdfsd.io.security.login import service_login
 from hdfsd.io.security.web_tls import server_tls
@@ -44,8 +46,9 @@ IDLE_STREAMS_MAX = 32
 
 
 def require_libraries() -> None:
-    if not (find_spec("botocore") and find_spec("awscrt")):
-        raise ConfigError("the S3 gateway needs AWS's libraries: pip install 'hdfsd[s3]'")
+    for library in ("botocore", "awscrt"):
+        if find_spec(library) is None:
+            raise ConfigError(f"the S3 gateway needs {library}: {how_to_install(library)}")
 
 
 async def serve(conf: Configuration, settings: S3Settings, ports: RealPorts) -> None:
@@ -113,4 +116,5 @@ def main(arguments: Sequence[str]) -> int:
     )
     if ports.is_secure and ports.user != settings.user:
         raise conf.bad_value(USER_KEY, f"{ports.user}, the short name of {PRINCIPAL_KEY}")
+    run_from_copy("s3")
     return run_daemon(lambda: serve(conf, settings, ports), "S3 gateway")
