@@ -182,10 +182,16 @@ $(BENCH_VENV)/.pyarrow: $(BENCH_VENV)/.ready
 	$(BENCH_VENV)/bin/pip install -q --disable-pip-version-check pyarrow
 	@touch $@
 
+$(BENCH_VENV)/.s3: $(BENCH_VENV)/.ready
+	scripts/need wrk wrk bench-s3 curl curl bench-s3
+	$(BENCH_VENV)/bin/pip install -q --disable-pip-version-check 'boto3[crt]' pytest
+	@touch $@
+
 bench bench-outages bench-slopes bench-journal $(EXPERIMENTS): $(BENCH_VENV)/.ready $(HADOOP)/newest/native
 bench-python-clients: $(BENCH_VENV)/.pyarrow $(HADOOP)/clients/.ready
 bench-copies: $(RCLONE) $(HADOOP)/distcp/.complete
 bench-dense: dense-packages
+bench-s3: $(BENCH_VENV)/.s3 $(HADOOP)/s3-peers/bin/minio
 
 dense-packages:
 	@scripts/need ip iproute2 bench-dense cc gcc bench-dense /sbin/mkfs.ext4 e2fsprogs bench-dense \

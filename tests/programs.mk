@@ -166,6 +166,9 @@ $(KUBERNETES)/bin/kube-apiserver:
 $(RCLONE):
 	micromamba create -q -y -p $(abspath $(HADOOP)/rclone) --override-channels -c conda-forge 'rclone>=1.69'
 
+$(HADOOP)/s3-peers/bin/minio:
+	scripts/from-conda-forge $(abspath $(HADOOP))/s3-peers minio-server seaweedfs
+
 $(ACTIONLINT):
 	micromamba create -q -y -p $(abspath $(HADOOP)/actionlint) --override-channels -c conda-forge actionlint
 

@@ -112,7 +112,14 @@ def test_the_wheel_for_arm_in_an_emulator(
     for package in downloads.glob("var/cache/apt/archives/*.deb"):
         run("dpkg", "--extract", package, root)
     run(
-        *(need_program("micromamba", "micromamba"), "create", "-qy", "--no-pyc", "-p", root / "env"),
+        *(
+            need_program("micromamba", "micromamba"),
+            "create",
+            "-qy",
+            "--no-pyc",
+            "-p",
+            root / "env",
+        ),
         *("--platform=linux-aarch64", "--override-channels", "-c", "conda-forge"),
         f"python={PYTHON_VERSION}",
     )

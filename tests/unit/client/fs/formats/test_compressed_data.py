@@ -7,9 +7,9 @@ import gzip
 import struct
 import zlib
 from collections.abc import Callable, Iterator
+from compression import zstd
 
 import pytest
-from backports import zstd
 from cramjam import lz4, snappy
 
 from hdfsd.client.fs.formats.byte_source import BadFormat

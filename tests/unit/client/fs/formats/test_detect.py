@@ -10,13 +10,13 @@ import struct
 import tracemalloc
 import zlib
 from collections.abc import Callable
+from compression import zstd
 from contextlib import suppress
 from functools import partial
 from typing import Any
 
 import fastavro
 import pytest
-from backports import zstd
 from cramjam import lz4, snappy
 
 from hdfsd.client.fs.formats import avro_json
