@@ -32,7 +32,7 @@ COMMANDS = (
     *("completion", "kms", "init", "prepare", "fetchdt", "kerbname", "key", "ec", "crypto"),
     *("diskbalancer", "balancer", "mover", "sps", "migrate", "credential"),
     *("backup", "distcp", "mirror", "mount", "usage", "ok-to-stop", "tickler", "await-mounts"),
-    "snapshots",
+    *("snapshots", "s3"),
 )
 SNAPSHOT_VERBS = ("keep", "end", "run", "list", "versions", "restore")
 USAGES = (

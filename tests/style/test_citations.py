@@ -98,7 +98,7 @@ def test_every_page_is_in_the_table_of_contents() -> None:
 
 
 def test_pages_have_lower_case_names_in_the_folder_of_their_readers() -> None:
-    place = re.compile(r"docs/(users|operators|reference|contributors)/[a-z-]+\.md")
+    place = re.compile(r"docs/(users|operators|reference|contributors)/[a-z0-9-]+\.md")
     names = [str(page.relative_to(ROOT)) for page in PAGES if page.parent != ROOT]
     names.remove("docs/README.md")
     assert [name for name in names if not place.fullmatch(name)] == []

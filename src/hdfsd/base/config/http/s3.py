@@ -22,7 +22,7 @@ class S3Settings:
     root: str
     """The directory of the buckets, without a final slash."""
     domains: tuple[str, ...]
-    user: str = setting(USER_KEY)
+    user: str = setting("hdfsd.s3.user")
     requests_max: int = setting("hdfsd.s3.requests.max")
     upload_expiry_ms: int = setting("hdfsd.s3.upload.expiry")
     shutdown_ms: int = setting("hdfsd.s3.shutdown.timeout")
