@@ -44,10 +44,10 @@ spec:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}
           livenessProbe:
-            httpGet: {path: "/jmx?qry=none:*", port: 19878}
+            httpGet: {path: "/jmx?qry=none:*", port: 9879}
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /isReady, port: 19878}
+            httpGet: {path: /isReady, port: 9879}
             timeoutSeconds: 5
             periodSeconds: 5

@@ -190,6 +190,12 @@ class SimLoop(asyncio.BaseEventLoop):
             raise RuntimeError("threads are not simulated here: a driver must not ask for one")
         return start_thread(lambda: work(*args))
 
+    def _asyncgen_finalizer_hook(self, generator: Any) -> None:
+        """Closes an abandoned generator. asyncio would call `aclose` at once, and Python would warn
+        about that call if the lane died before it is awaited."""
+        if not self.is_closed():
+            self.call_soon(lambda: self.create_task(generator.aclose()))
+
     def _timer_handle_cancelled(self, handle: events.TimerHandle) -> None:
         """Does nothing: cancelled timers stay in the heap until they are due, and are then
         skipped."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import bz2
-import gzip
 import struct
 import zlib
 from pathlib import Path
@@ -12,6 +11,8 @@ from typing import Any
 import fastavro
 from cramjam import snappy
 
+GZIP_BITS = 31
+"""Makes zlib write gzip. The header of the module gzip differs between versions of Python."""
 LINES = b"".join(b"line %d\n" % number for number in range(2000))
 SCHEMA: dict[str, Any] = {
     "type": "record",
@@ -37,8 +38,8 @@ def write_samples(directory: Path) -> None:
     packed = bytes(snappy.compress_raw(LINES))
     files = {
         "plain.txt": LINES,
-        "plain.txt.gz": gzip.compress(LINES, mtime=0),
-        "gzip-without-ending": gzip.compress(LINES, mtime=0),
+        "plain.txt.gz": zlib.compress(LINES, 9, GZIP_BITS),
+        "gzip-without-ending": zlib.compress(LINES, 9, GZIP_BITS),
         "plain.txt.bz2": bz2.compress(LINES),
         "plain.txt.deflate": zlib.compress(LINES),
         "plain.txt.snappy": struct.pack(">II", len(LINES), len(packed)) + packed,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import io
+import os
 import weakref
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -212,7 +213,8 @@ class WriteFile(AbstractBufferedFile):  # type: ignore[misc]
 
     @property
     def closed(self) -> bool:
-        return self._upload.is_closed
+        """A forked child's copy counts as closed, so that wrappers don't flush it at the exit."""
+        return self._upload.is_closed or self._upload.session.pid != os.getpid()
 
     @closed.setter
     def closed(self, value: bool) -> None:

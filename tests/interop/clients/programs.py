@@ -5,6 +5,7 @@ It runs in the clients' own Python environment.
 
 import os
 import sys
+from tempfile import NamedTemporaryFile
 from urllib.request import urlopen
 
 
@@ -57,7 +58,13 @@ def snakebite(directory):
 
 
 def chdb(directory):
-    import chdb as database
+    from chdb import connect
+
+    setting = f"<hdfs><libhdfs3_conf>{os.environ['LIBHDFS3_CONF']}</libhdfs3_conf></hdfs>"
+    with NamedTemporaryFile("w", suffix=".xml") as file:
+        file.write(f"<clickhouse>{setting}</clickhouse>")
+        file.flush()
+        database = connect(f":memory:?config-file={file.name}")
 
     def table(name):
         return f"hdfs('hdfs://{SERVICE}{name}', 'RawBLOB', 'line String')"

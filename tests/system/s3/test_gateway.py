@@ -322,3 +322,9 @@ def test_only_administrators_manage_keys_and_a_deleted_one_ends(
     for client in (lasting, brief):
         with closing(client):
             wait_for("the end of the key", lambda one=client: not is_accepted(one))
+
+
+def test_the_failures_that_the_alert_counts_begin_at_zero(cluster: Cluster) -> None:
+    with urllib.request.urlopen(f"{cluster['s3'].http_url}/metrics") as page:
+        lines = page.read().decode().splitlines()
+    assert 'hdfsd_s3_failures_total{code="InternalError"} 0.0' in lines

@@ -80,6 +80,7 @@ def test_the_queries_find_something(cluster: MiniCluster) -> None:
         for one in wanted
         if one.metric != "up"
         and not one.metric.startswith("hdfsd_mirror_")  # test_mirror.py checks these.
+        and not one.metric.startswith("hdfsd_s3_")  # tests/system/s3 checks this one.
         and not one.metric.startswith("hdfsd_kms_")  # test_outages.py checks this one.
         and not one.metric.startswith("hdfsd_certificate_")  # test_tls.py checks this one.
         and not one.metric.startswith("hdfsd_outside_")  # test_ldap_groups.py checks these.

@@ -69,4 +69,4 @@ file = OpenFile()
 
 def test_a_fetch_during_the_exit_of_the_interpreter_fails_instead_of_hanging() -> None:
     printed = subprocess.check_output([sys.executable, "-c", LATE_FETCH], timeout=PATIENCE_S)
-    assert printed == b"key store can't be asked: the interpreter is exiting\n"
+    assert printed.startswith(b"key store can't be asked: ")

@@ -18,7 +18,7 @@ STANDARD_PORTS: Mapping[str, Mapping[str, int]] = {
     "datanode": {"data": 9866, "http": 9864, "rpc": 9867},
     "kdc": {"rpc": 1088},  # Only root could use Kerberos's own port, 88.
     "kms": {"http": 9600},
-    "s3": {"http": 19878, "data": 9878},
+    "s3": {"http": 9879, "data": 9878},
 }
 """The default ports of each role, which its first daemon gets with --standard-ports."""
 STANDARD_STEP = 10

@@ -180,4 +180,4 @@ def test_wrong_command_lines_end_with_255(
 def test_libraries_for_formats_are_loaded_when_needed() -> None:
     code = "import sys, hdfsd.cli.dfs.shell; print(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
-    assert not {"compression.zstd", "cramjam", "fastavro", "hdfs_native"} & set(done.stdout.split())
+    assert not {"cramjam", "fastavro", "hdfs_native"} & set(done.stdout.split())

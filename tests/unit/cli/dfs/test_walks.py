@@ -84,11 +84,11 @@ def run(line: str) -> int:
 @pytest.mark.parametrize(
     ("line", "method", "paths"),
     [
-        ("-chmod -R 700 /t", "setPermission", "/t/a/x/1 /t/a/x/2 /t/b/y/3"),
+        ("-chmod -R 700 /t", "setPermission", "/t/a/x/1 /t/a/x/2"),
         ("-chown -R ann /t", "setOwner", "/t/a /t/b"),
-        ("-setfacl -R -b /t", "removeAcl", "/t/a/x/1 /t/b/y/3"),
+        ("-setfacl -R -b /t", "removeAcl", "/t/a/x/1 /t/a/x/2"),
         ("-setrep 2 /t/*/*/*", "setReplication", "/t/a/x/1 /t/b/y/3"),
-        ("-ls -R /t", "getListing", "/t/a/x /t/b/y"),
+        ("-ls -R /t", "getListing", "/t/a /t/b"),
         ("-find /t", "getListing", "/t/a /t/b"),
         ("-stat /t/*/*/*", "getListing", "/t/a/x /t/b/y"),
         ("-stat /t/a /t/b /t/a/x", "getFileInfo", "/t/a /t/b /t/a/x"),
@@ -96,6 +96,8 @@ def run(line: str) -> int:
     ],
 )
 def test_calls_overlap(namenode: NameNode, line: str, method: str, paths: str) -> None:
+    """The paths are siblings or arguments. Those of different directories overlap only if the later
+    directory is listed in time."""
     namenode.add("/t/a/x/1", "/t/a/x/2", "/t/b/y/3")
     meeting, met = threading.Barrier(len(paths.split()), timeout=LONG_S), []
 

@@ -447,6 +447,7 @@ def test_a_handler_can_have_a_second_address_with_tls(tmp_path: pathlib.Path) ->
         try:
             assert isinstance(listener.second, TlsAddress)
             trusting = ssl.create_default_context(cadata=ours.certificate_pem().decode())
+            trusting.verify_flags &= ~ssl.VERIFY_X509_STRICT  # The certificate is a minimal one.
             assert await get(listener.second, trusting) == b"True"
             assert await get(listener.address, None) == b"False"
         finally:

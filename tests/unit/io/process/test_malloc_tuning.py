@@ -24,7 +24,7 @@ bytes(1 << 20)
 bytes(1 << 20)
 before = resident_kib()
 blocks = [b"x" * (1 << 20) for _ in range(32)]
-last = b"y" * (100 << 10)
+last = blocks.pop()
 del blocks
 print(resident_kib() - before)
 """

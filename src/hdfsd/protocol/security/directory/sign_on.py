@@ -33,9 +33,11 @@ class SignOnTokens:
             return None
         audiences = self._settings.audiences
         try:
+            encoded = token.strip('"').encode("ascii", "replace")
+            named = jwt.get_unverified_header(encoded).get("alg")
             claims = jwt.decode(
-                token.strip('"').encode("ascii", "replace"),
-                self._key,
+                encoded,
+                jwt.Key.load(self._key, named if named in ALGORITHMS else ALGORITHMS[0]),
                 algorithms=list(ALGORITHMS),
                 audience=audiences or None,
                 # The times are compared below, with the caller's clock.

@@ -121,7 +121,7 @@ SHARED_TOKENS = {"hadoop.kms.authentication.zk-dt-secret-manager.enable": "true"
         ("jdk.tls.client.cipherSuites", LDAPS, set(Daemon)),
         ("https.cipherSuites", {POLICY: "HTTP_AND_HTTPS", **LDAPS}, set()),
         ("https.cipherSuites", {POLICY: "HTTPS_ONLY"}, {*HDFS, "zkfc"}),
-        ("https.cipherSuites", KMS, {"namenode", "datanode", "httpfs"}),
+        ("https.cipherSuites", KMS, {"namenode", "datanode", "httpfs", "s3"}),
         ("zookeeper.ssl.crl", {POLICY: "HTTPS_ONLY"}, set()),
         ("zookeeper.ssl.crl", ZOOKEEPER_TLS, {"zkfc"}),
         ("jdk.tls.client.cipherSuites", ZOOKEEPER_TLS, {"zkfc"}),

@@ -22,8 +22,11 @@ def test_the_names_of_all_suites_in_use() -> None:
     known = {line.split()[2]: line.split()[0] for line in shown.stdout.splitlines()}
     of_openssl = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     of_openssl.set_ciphers("DEFAULT")  # Debian's Python uses these instead of Python's own list.
-    for suite in ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).get_ciphers() + of_openssl.get_ciphers():
-        assert java_name(suite["name"]) == known[suite["name"]]
+    suites = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).get_ciphers() + of_openssl.get_ciphers()
+    # The command may belong to another OpenSSL than Python's.
+    names = {suite["name"] for suite in suites} & known.keys()
+    assert len(names) > 20
+    assert {name: java_name(name) for name in names} == {name: known[name] for name in names}
     assert java_name("ECDHE-ECDSA-AES128-CCM8") == "TLS_ECDHE_ECDSA_WITH_AES_128_CCM_8"
 
 
