@@ -193,8 +193,12 @@ class SimLoop(asyncio.BaseEventLoop):
     def _asyncgen_finalizer_hook(self, generator: Any) -> None:
         """Closes an abandoned generator. asyncio would call `aclose` at once, and Python would warn
         about that call if the lane died before it is awaited."""
+
+        async def close() -> None:
+            await generator.aclose()
+
         if not self.is_closed():
-            self.call_soon(lambda: self.create_task(generator.aclose()))
+            self.call_soon(lambda: self.create_task(close()))
 
     def _timer_handle_cancelled(self, handle: events.TimerHandle) -> None:
         """Does nothing: cancelled timers stay in the heap until they are due, and are then
