@@ -23,6 +23,7 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from hdfsd.base.errors import StorageError
+from hdfsd.base.futures import shielded
 from hdfsd.base.ports.disk import SPARE_BYTES, BytesLike
 from simulator.ports.clock import SimClock
 from simulator.ports.file_pages import File, write_into
@@ -377,7 +378,7 @@ class SimDisk:
         cut: Callable[[], None] | None = None,
         seen: Callable[[], None] | None = None,
     ) -> None:
-        await asyncio.shield(self.platter.submit(self.lane, what, apply, cut or _nothing, seen))
+        await shielded(self.platter.submit(self.lane, what, apply, cut or _nothing, seen))
 
     def watch(self, directory: str) -> Platter:
         return self.platter

@@ -68,7 +68,7 @@ def marked_code(area: str) -> dict[CodeType, str]:
 def _with_inner(code: CodeType) -> Iterator[CodeType]:
     yield code
     for constant in code.co_consts:
-        if isinstance(constant, CodeType):
+        if isinstance(constant, CodeType) and constant.co_name != "__annotate__":
             yield from _with_inner(constant)
 
 

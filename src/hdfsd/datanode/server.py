@@ -19,6 +19,7 @@ from hdfsd.base.errors import (
     StorageError,
     one_error,
 )
+from hdfsd.base.futures import shielded
 from hdfsd.base.ids import Address
 from hdfsd.base.ports.http import Handler
 from hdfsd.base.ports.network import Listener
@@ -445,7 +446,7 @@ class DataNodeServer:
             raise IOFault(f"the former NameNodes are still served: {error}") from error
         assert self._running is not None
         # A caller that disconnects must not leave a block pool half removed.
-        await asyncio.shield(self._running.create_task(self._follow(conf, settings)))
+        await shielded(self._running.create_task(self._follow(conf, settings)))
 
     async def _follow(self, conf: Configuration, settings: DataNodeSettings) -> None:
         async with self._pools[0].store.changing:

@@ -17,6 +17,7 @@ from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Self, cast
 
+from hdfsd.base.futures import shielded
 from hdfsd.io.site import current_user
 from hdfsd.testing import namespace, replicas
 from hdfsd.testing.chaos import Chaos
@@ -202,7 +203,7 @@ class Cluster:
     async def __aenter__(self) -> Self:
         starting = asyncio.get_running_loop().run_in_executor(None, self.__enter__)
         try:
-            return await asyncio.shield(starting)
+            return await shielded(starting)
         except asyncio.CancelledError:
             # The thread can't be cancelled, and no block would close the cluster that it starts.
             await asyncio.gather(starting, return_exceptions=True)

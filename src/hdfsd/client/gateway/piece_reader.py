@@ -6,6 +6,8 @@ import asyncio
 from collections.abc import AsyncGenerator, Generator, Iterator
 from concurrent.futures import Executor
 
+from hdfsd.base.futures import shielded
+
 PIECE_BYTES = 1 << 20
 """The approximate size of one read. Switching threads costs as much as copying some 100 KiB."""
 
@@ -18,7 +20,7 @@ async def pieces_from(threads: Executor, source: Iterator[bytes]) -> AsyncGenera
     coming = loop.run_in_executor(threads, next, pieces, None)
     try:
         # Without the shield, `coming` would look done when its reader is cancelled.
-        while (piece := await asyncio.shield(coming)) is not None:
+        while (piece := await shielded(coming)) is not None:
             coming = loop.run_in_executor(threads, next, pieces, None)
             yield piece
     finally:

@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from hdfsd.base.errors import IOFault
+from hdfsd.base.futures import shielded
 from hdfsd.base.ids import Block, BlockId
 from hdfsd.datanode.disk.disk_calls import DiskHangs
 from hdfsd.datanode.disk.volume import Volume
@@ -49,7 +50,7 @@ class Deletions:
         works = [loop.run_in_executor(one.deleter, self._run, shares[one]) for one in shares]
         for volume, work in zip(shares, works, strict=True):
             with suppress(DiskHangs):
-                await volume.calls.unless_hanging(asyncio.shield(work))
+                await volume.calls.unless_hanging(shielded(work))
 
     def hasten(self, block_id: BlockId) -> None:
         """Deletes a replica in this thread if it is doomed, to make room for a new one (P25)."""

@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from time import localtime, monotonic, strftime, time_ns
 
 from hdfsd.base.config.settings.audit import AuditSettings
+from hdfsd.base.futures import shielded
 
 log = logging.getLogger(__name__)
 
@@ -112,7 +113,7 @@ class AuditWriter:
     async def wait_for_room(self) -> None:
         while self.holds_calls:
             assert self._room is not None
-            await asyncio.shield(self._room)
+            await shielded(self._room)
 
     def close(self) -> bool:
         """Writes the queued lines. Returns False if that takes too long; the file must then stay

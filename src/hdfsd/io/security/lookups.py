@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Callable, Hashable
 from contextlib import suppress
 
+from hdfsd.base.futures import shielded
 from hdfsd.base.last_good import Fetched
 from hdfsd.io.renewals import Renewed
 
@@ -36,7 +37,7 @@ class Lookups[K: Hashable, V]:
             answer = asyncio.wrap_future(self._renewed.request(key))
             # The thread continues if the caller is cancelled, so it counts until its end.
             answer.add_done_callback(lambda _: self._end(key))
-            return await asyncio.shield(answer)
+            return await shielded(answer)
         finally:
             if has_turn:
                 self._turns.release()

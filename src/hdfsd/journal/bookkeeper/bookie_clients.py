@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, cast
 
 from hdfsd.base.errors import ConnectFailed, CorruptData
+from hdfsd.base.futures import shielded
 from hdfsd.base.ids import Address
 from hdfsd.base.ports.network import Network
 from hdfsd.base.ports.randomness import Dice
@@ -65,7 +66,7 @@ class BookieClients:
         return found
 
     async def reach(self, bookie: str) -> None:
-        await asyncio.shield(self._link(bookie).opened)
+        await shielded(self._link(bookie).opened)
 
     def add(
         self, bookie: str, ledger_id: int, entry_id: int, packet: bytes, *, recovering: bool

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Protocol
 
 from hdfsd.base.errors import HdfsdError
+from hdfsd.base.futures import ignore_failure
 
 
 class BookieError(HdfsdError):
@@ -50,9 +51,4 @@ class Bookies(Protocol):
 def ignore(answers: Iterable[asyncio.Future[Any]]) -> None:
     """Discards answers that are no longer needed, so that asyncio does not log their errors."""
     for answer in answers:
-        answer.add_done_callback(_mark_retrieved)
-
-
-def _mark_retrieved(answer: asyncio.Future[Any]) -> None:
-    if not answer.cancelled():
-        answer.exception()
+        answer.add_done_callback(ignore_failure)

@@ -480,12 +480,6 @@ class JournalChannel:
         self.on_change()
 
 
-def ignore_failure(future: asyncio.Future[Any]) -> None:
-    """Keeps asyncio from logging the error of a future that may have no waiter any more."""
-    if not future.cancelled():
-        future.exception()
-
-
 def _do_nothing() -> None:
     pass
 

@@ -35,10 +35,10 @@ from hdfsd.base.errors import (
     QuorumLost,
     RemoteFault,
 )
+from hdfsd.base.futures import ignore_failure, shielded
 from hdfsd.base.ids import Address, TxId
 from hdfsd.journal.contact.tally import Tally
 from hdfsd.journal.quorum import member_plan
-from hdfsd.journal.quorum.channel import ignore_failure
 from hdfsd.journal.quorum.channel_parts.requests import Repeatable, Replies
 from hdfsd.journal.quorum.member_plan import Span, Surveyed
 from hdfsd.journal.quorum.writer import QuorumWriter
@@ -87,7 +87,7 @@ class MemberChanges:
         self._change = _Change(writer, roll)
         self._running = asyncio.ensure_future(self._change.run(command, nodes))
         self._running.add_done_callback(ignore_failure)
-        return await asyncio.shield(self._running)
+        return await shielded(self._running)
 
 
 class _Change:

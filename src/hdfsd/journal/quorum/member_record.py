@@ -20,8 +20,9 @@ from contextlib import suppress
 from typing import Any
 
 from hdfsd.base.errors import NoSuchMethod
+from hdfsd.base.futures import ignore_failure
 from hdfsd.base.ids import Epoch
-from hdfsd.journal.quorum.channel import JournalChannel, ignore_failure
+from hdfsd.journal.quorum.channel import JournalChannel
 from hdfsd.journal.quorum.channel_parts.requests import Repeatable
 from hdfsd.journal.quorum.channels import JournalChannels
 from hdfsd.journal.rules.members import Membership, attach

@@ -22,11 +22,11 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from hdfsd.base.errors import QuorumLost, ensure
+from hdfsd.base.futures import ignore_failure, shielded
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, Epoch, NamespaceInfo, TxId
 from hdfsd.base.ports.journal import JournalHealth
 from hdfsd.journal.editlog.frames import offset_of
 from hdfsd.journal.history.lineage import UNKNOWN, Lineage
-from hdfsd.journal.quorum.channel import ignore_failure
 from hdfsd.journal.quorum.reconnection import Reconnection, WrittenLog
 from hdfsd.journal.quorum.takeover_machine import STALL_MS
 from hdfsd.journal.quorum.writer import QuorumWriter
@@ -225,7 +225,7 @@ class ReconnectingWriter:
     ) -> None:
         """Waits until this process is the writer again. Raises QuorumLost."""
         if writer is self._writer:
-            await asyncio.shield(self._start_recovery(lost, begun_s))
+            await shielded(self._start_recovery(lost, begun_s))
 
     def _start_recovery(self, lost: QuorumLost, begun_s: float) -> asyncio.Task[None]:
         if self._recovering is None:

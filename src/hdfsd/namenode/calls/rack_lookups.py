@@ -16,6 +16,7 @@ from itertools import islice
 from typing import Any
 
 from hdfsd.base.errors import ConfigError, InvalidTopology, UnresolvedTopology
+from hdfsd.base.futures import shielded
 from hdfsd.base.ports.clock import Clock
 from hdfsd.namenode.blocks.topology.racks import CLIENTS_MAX, DEFAULT_RACK, Racks, require_one_depth
 from hdfsd.namenode.blocks.topology.sources import RackSource, ScriptFailed, WrongCount
@@ -153,7 +154,7 @@ class RackLookups:
     async def find_datanode(self, ip: str) -> None:
         """Caches the rack of a DataNode that is about to register. Raises UnresolvedTopology or
         InvalidTopology if it may not."""
-        answer = await asyncio.shield(self._datanodes.answer_for(ip))
+        answer = await shielded(self._datanodes.answer_for(ip))
         if self._source.script is None:
             return
         if isinstance(answer, str):

@@ -11,6 +11,7 @@ import logging
 from collections.abc import Callable
 
 from hdfsd.base.errors import HdfsdError, LinkError, PeerError, RemoteFault
+from hdfsd.base.futures import shielded
 from hdfsd.base.ids import Address, StorageInfo, TxId
 from hdfsd.base.logs.log_backoff import Absence
 from hdfsd.base.ports.clock import Clock
@@ -92,7 +93,7 @@ class BackupStream:
     async def segment_answered(self) -> None:
         """Returns when the BackupNode has acknowledged the newest segment, or has failed."""
         if self._answered is not None:
-            await asyncio.shield(self._answered)
+            await shielded(self._answered)
 
     async def close(self) -> None:
         sender = self._sender

@@ -25,6 +25,7 @@ from typing import Protocol
 
 from hdfsd.base.config.settings.locks import CONFIRMED_MS
 from hdfsd.base.errors import HdfsdError, StandbyError, ensure
+from hdfsd.base.futures import shielded
 from hdfsd.base.ids import NAMENODE_LAYOUT_VERSION, TxId
 from hdfsd.base.ports.clock import Clock
 from hdfsd.base.ports.journal import JournalWriter
@@ -225,7 +226,7 @@ class Committer:
         if self._roll is None:
             self._roll = self._loop.create_future()
             self._wake_run()
-        return await asyncio.shield(self._roll)
+        return await shielded(self._roll)
 
     # --- lifecycle ---
 

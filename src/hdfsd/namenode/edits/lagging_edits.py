@@ -13,6 +13,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable
 from functools import partial
 
+from hdfsd.base.futures import shielded
 from hdfsd.base.ids import TxId
 from hdfsd.namenode.edits.committer import EditsDirectories
 from hdfsd.namenode.edits.local_edits import EditsLost
@@ -82,7 +83,7 @@ class LaggingEdits:
     async def caught_up(self) -> None:
         """Waits for all steps. Raises the error of a step that has failed."""
         if self._worker is not None:
-            await asyncio.shield(self._worker)
+            await shielded(self._worker)
 
     async def abandon(self) -> None:
         """Drops the waiting steps, as a crash would."""

@@ -9,6 +9,8 @@ import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any
 
+from hdfsd.base.futures import shielded
+
 
 class Tasks:
     def __init__(self, on_failure: Callable[[BaseException], None] = lambda _: None) -> None:
@@ -43,7 +45,7 @@ class Tasks:
     async def run(self) -> None:
         """Waits until something fails, and raises it."""
         try:
-            await asyncio.shield(self._failure)
+            await shielded(self._failure)
         finally:
             await self.end_all()
 

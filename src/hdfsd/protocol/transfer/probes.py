@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import NamedTuple, cast
 
 from hdfsd.base.errors import ConnectFailed, is_from_running_machine
+from hdfsd.base.futures import shielded
 from hdfsd.base.ids import Address
 from hdfsd.base.ports.network import Network, look_up
 
@@ -115,7 +116,7 @@ class _Probe(asyncio.Protocol):
     async def attempt(self, network: Network, counts_refusal: bool) -> None:
         try:
             await network.connect(self.address, lambda: self, deadline_ms=ATTEMPT_MS_MAX)
-            await asyncio.shield(self._answered)
+            await shielded(self._answered)
         except ConnectFailed as error:
             if counts_refusal and is_refusal(error):
                 self._answer()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Hashable
 
+from hdfsd.base.futures import shielded
 from hdfsd.base.ports.clock import Clock
 
 FRESH_MS = 1000
@@ -30,7 +31,7 @@ class SharedAnswers:
         if answer is None:
             answer = self._waiting[key] = asyncio.ensure_future(self._collect(key, collect))
         # The collection continues for the other readers if this one is cancelled.
-        return await asyncio.shield(answer)
+        return await shielded(answer)
 
     async def _collect(self, key: Hashable, collect: Callable[[], Awaitable[bytes]]) -> bytes:
         async with self._turn:

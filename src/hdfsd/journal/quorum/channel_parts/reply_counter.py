@@ -16,12 +16,12 @@ from hdfsd.base.errors import (
     InvariantBroken,
     QuorumLost,
 )
+from hdfsd.base.futures import ignore_failure
 from hdfsd.base.ids import NodeId
 from hdfsd.base.ports.clock import Clock
 from hdfsd.journal.contact.tally import Tally, VoteResult
 from hdfsd.journal.history import eras
 from hdfsd.journal.history.lineage import UNKNOWN, lineage_in
-from hdfsd.journal.quorum.channel import ignore_failure
 from hdfsd.journal.quorum.channel_parts.node_set import KnownMembers, NodeSet
 from hdfsd.journal.quorum.channel_parts.requests import Repeatable, Replies
 from hdfsd.journal.quorum.channel_parts.seat_finder import SeatFinder

@@ -7,9 +7,10 @@ from collections.abc import Callable, Collection, Container, Mapping
 from typing import Any
 
 from hdfsd.base.deadlines import TICK_MS
+from hdfsd.base.futures import ignore_failure
 from hdfsd.base.ids import NodeId
 from hdfsd.journal.contact.tally import Tally
-from hdfsd.journal.quorum.channel import BuildRequest, JournalChannel, ignore_failure
+from hdfsd.journal.quorum.channel import BuildRequest, JournalChannel
 from hdfsd.journal.quorum.channel_parts.node_set import NodeSet
 from hdfsd.journal.quorum.channel_parts.seat_finder import SeatFinder
 from hdfsd.journal.rules.members import JournalSize, with_size

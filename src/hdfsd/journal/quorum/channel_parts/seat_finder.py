@@ -13,9 +13,10 @@ import math
 from hdfsd.base.errors import (
     QuorumLost,
 )
+from hdfsd.base.futures import ignore_failure
 from hdfsd.base.ports.clock import Clock
 from hdfsd.journal.contact import seat_search
-from hdfsd.journal.quorum.channel import JournalChannel, ignore_failure
+from hdfsd.journal.quorum.channel import JournalChannel
 from hdfsd.journal.quorum.channel_parts.node_set import KnownMembers, NodeSet
 from hdfsd.journal.rules.members import Membership
 

@@ -10,6 +10,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping
 
 from hdfsd.base.errors import AuthorizationFailed
+from hdfsd.base.futures import shielded
 from hdfsd.protocol.rpc.access.service_authorization import (
     GroupsOf,
     ServiceAuthorization,
@@ -97,7 +98,7 @@ class Impersonation:
             lookup = asyncio.ensure_future(self._look_up(user, rule, self._addresses_of))
             self._lookups[user] = now_s + LOOKUP_PAUSE_S, lookup
         # Other connections may wait for the same lookup.
-        await asyncio.shield(lookup)
+        await shielded(lookup)
         current = self._rules.get(user)
         if current is None or not current.may_come_from(caller.address):
             raise _wrong_host(caller)

@@ -28,6 +28,7 @@ from hdfsd.base.errors import (
     SaslFailed,
     WrongPort,
 )
+from hdfsd.base.futures import ignore_failure, shielded
 from hdfsd.base.ids import Address, unmapped
 from hdfsd.base.ports.network import Network, look_up
 from hdfsd.base.ports.randomness import Dice
@@ -180,7 +181,7 @@ class RpcClient:
         link = self._current_link(deadline_ms)
         try:
             async with asyncio.timeout(deadline_ms / 1000):
-                await asyncio.shield(link.opened)
+                await shielded(link.opened)
         except TimeoutError:
             raise ConnectFailed(f"{self.address}: no connection in {deadline_ms} ms") from None
 
@@ -224,7 +225,7 @@ class RpcClient:
     async def lost(self) -> None:
         """Returns when the current connection ends, or at once if there is no connection (D8)."""
         if self._link is not None:
-            await asyncio.shield(self._link.ended)
+            await shielded(self._link.ended)
 
     def on_lost(self, callback: Callable[[object], None]) -> None:
         """Calls `callback` once when the current connection ends, even if it was passed several
@@ -311,7 +312,7 @@ class _Link(asyncio.Protocol):
         self._ping_timer: asyncio.TimerHandle | None = None
         self.opened: asyncio.Future[None] = loop.create_future()
         self.ended: asyncio.Future[None] = loop.create_future()
-        self.opened.add_done_callback(_mark_retrieved)
+        self.opened.add_done_callback(ignore_failure)
 
     @property
     def is_open(self) -> bool:
@@ -640,9 +641,3 @@ def _copy_of(error: LinkError | RemoteFault | ConfigError) -> Exception:
     if isinstance(error, RemoteFault):
         return RemoteFault.of(error.wire_class, error.message)
     return type(error)(str(error))
-
-
-def _mark_retrieved(future: asyncio.Future[None]) -> None:
-    # Marks the exception as retrieved, so that asyncio does not log it: the calls report it anyway.
-    if not future.cancelled():
-        future.exception()
