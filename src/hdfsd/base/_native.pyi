@@ -1,7 +1,7 @@
 """The interface of the extension in native/."""
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from hdfsd.base.ids import BlockId, Epoch, TxId
 

@@ -183,6 +183,58 @@ def test_a_completion_that_failed_after_joining_the_parts_can_be_repeated(
     assert content_of(s3, bucket, "closed/key") == LARGE
 
 
+def test_overlapping_completions_all_publish_the_whole_object(s3: Any, bucket: str) -> None:
+    for key in "abc":
+        completion = upload_parts(s3, bucket, key)
+        with ThreadPoolExecutor(6) as pool:
+            replies = [pool.submit(s3.complete_multipart_upload, **completion) for _ in range(6)]
+        assert len({reply.result()["ETag"] for reply in replies}) == 1
+        assert content_of(s3, bucket, key) == LARGE
+
+
+def test_an_upload_is_as_visible_as_its_object_and_ends_with_its_directory(
+    cluster: Cluster, s3: Any, bucket: str
+) -> None:
+    s3.put_object(Bucket=bucket, Key="open/")
+    completion = upload_parts(s3, bucket, "open/key")
+    assert str(len(LARGE)) in run(cluster, "dfs", "-du", "-s", f"/{bucket}", user="bob")
+    s3.create_multipart_upload(Bucket=bucket, Key="key", ACL="private")
+    assert "Permission denied" in run(cluster, "dfs", "-du", "-s", f"/{bucket}", user="bob", code=1)
+    s3.put_object(Bucket=bucket, Key="open/", ACL="private")
+    assert cluster.fs.info(f"/{bucket}/open")["mode"] & 0o777 == 0o700
+    cluster.fs.mv(f"/{bucket}/open", f"/{bucket}/moved")
+    with refused("NoSuchUpload"):
+        s3.complete_multipart_upload(**completion)
+
+
+def test_a_refused_request_leaves_nothing_and_removes_nothing(
+    cluster: Cluster, s3: Any, bucket: str
+) -> None:
+    cluster.user("alice").fs.makedirs(f"/{bucket}/a/b")
+    for key in ("a/b", "a/b/c"):
+        with refused("BadDigest"):
+            s3.put_object(Bucket=bucket, Key=key, Body=b"x", ContentMD5="A" * 22 + "==")
+        with refused("NoSuchKey"):
+            s3.put_object(Bucket=bucket, Key=key, IfMatch='"other"')
+    assert cluster.fs.isdir(f"/{bucket}/a/b")
+    with closing(s3_client(cluster.user("bob").env)) as bob:
+        for attempt in (bob.put_object, bob.create_multipart_upload):
+            with refused("AccessDenied"):
+                attempt(Bucket=bucket, Key="key")
+    assert not cluster.fs.ls(f"/.s3/uploads/bob/{bucket}")
+
+
+def test_the_directory_of_another_user_stays(cluster: Cluster, bucket: str) -> None:
+    cluster.fs.pipe_file(f"/{bucket}/bob/key", b"x")
+    cluster.fs.chown(f"/{bucket}/bob", "bob")
+    created = run(cluster, "s3", "keys", "create", cluster.fs.info("/")["owner"], "--superuser")
+    with closing(
+        s3_client(cluster.env | dict(line.split("=") for line in created.split()))
+    ) as root:
+        root.delete_object(Bucket=bucket, Key="bob/key")
+    assert cluster.fs.ls(f"/{bucket}/bob") == []
+
+
 def test_unfinished_uploads_count_towards_quotas_and_expire(
     cluster: Cluster, s3: Any, bucket: str, tmp_path: Path
 ) -> None:
@@ -236,6 +288,12 @@ def test_deletions_use_the_trash(cluster: Cluster, bucket: str, tmp_path: Path) 
             assert keys_of(s3, bucket) == []
     kept = map(cluster.fs.cat_file, cluster.fs.find("/user/alice/.Trash"))
     assert sorted(kept) == [b"0", b"1", b"2"]
+
+
+def test_a_trash_in_a_bucket_has_no_objects(cluster: Cluster, s3: Any, bucket: str) -> None:
+    cluster.fs.pipe_file(f"/{bucket}/.Trash/bob/Current/key", b"x")
+    cluster.fs.chmod(f"/{bucket}/.Trash/bob", 0o700)
+    assert keys_of(s3, bucket) == keys_of(s3, bucket, Delimiter="/") == []
 
 
 def test_keys_that_hdfs_cannot_hold_and_unknown_features_are_refused(s3: Any, bucket: str) -> None:

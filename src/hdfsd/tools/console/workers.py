@@ -23,7 +23,7 @@ class Workers:
     """The threads and file systems of one command. Threads start when there is work for them."""
 
     def __init__(self, conf: Configuration, kind: type[FileSystems] = FileSystems) -> None:
-        """`kind` is the class of the calling thread's file systems."""
+        """`kind` makes the file systems of the thread that creates this object."""
         self.count = THREADS
         self._is_stopped = False
         own = kind(conf, lambda authority: self._shared.client_of(authority))  # noqa: PLW0108
@@ -32,7 +32,7 @@ class Workers:
 
     @property
     def filesystems(self) -> FileSystems:
-        """Returns the file systems of the calling thread. Only those of hdfs:// are shared."""
+        """Returns the calling thread's own file systems. All threads share the clients of HDFS."""
         if (thread := threading.get_ident()) not in self._by_thread:
             self._by_thread[thread] = self._shared.for_worker()
         return self._by_thread[thread]
@@ -61,7 +61,8 @@ class Workers:
             yield chunk
 
     def stop(self, *, wait: bool) -> None:
-        """Drops the work that has not begun."""
+        """Drops the work that has not begun, and aborts the `stoppable` streams. With `wait`, this
+        returns only when all threads have ended."""
         self._pool.shutdown(wait=False, cancel_futures=True)
         self._is_stopped = True
         self._pool.shutdown(wait)
@@ -75,7 +76,7 @@ class Workers:
 
 
 class ReadAhead[T]:
-    """The values of a source, of which the first may be read early. An error of the source is
+    """The values of a source. `fill` reads some of them early, but an error of the source is
     raised only after the values that precede it."""
 
     def __init__(self, source: Iterator[T]) -> None:
@@ -85,6 +86,7 @@ class ReadAhead[T]:
         self._error: Exception | None = None
 
     def fill(self, room: float = math.inf, size_of: Callable[[T], int] = lambda _: 1) -> Self:
+        """Reads values until their sizes exceed `room`, or the source ends."""
         try:
             for value in self._source:
                 self.held.append(value)

@@ -82,6 +82,7 @@ async def delete_bucket(asked: Asked) -> HttpResponse:
     # S3's clients create private buckets, and must be able to delete them.
     if status.owner == tree.user and not status.flags & status.HAS_ACL:
         status.permission.perm = 0o777 & ~tree.settings.umask
+    status.owner = tree.user  # Whoever may write to the root may delete any user's empty bucket.
     if await is_plain(tree, path, status):
         await _remove_directories(tree, path)
         with suppress(PathIsNotEmptyDirectory):

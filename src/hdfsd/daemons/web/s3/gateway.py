@@ -9,13 +9,14 @@ import asyncio
 import logging
 from collections import Counter
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator
+from contextlib import suppress
 from typing import cast
 
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from hdfsd.base.config.http.s3 import S3Settings
-from hdfsd.base.errors import HdfsdError
+from hdfsd.base.errors import FileNotFound, HdfsdError
 from hdfsd.base.ports.clock import Clock
 from hdfsd.base.ports.http import HttpRequest, HttpResponse, StreamBody
 from hdfsd.client.gateway.user_files import ReadableFile
@@ -29,7 +30,7 @@ from hdfsd.daemons.web.s3.names import bucket_and_key
 from hdfsd.daemons.web.s3.operations import COMPLETE, Operation, operation_for
 from hdfsd.daemons.web.s3.payload import DOCUMENT_BYTES_MAX, OBJECT_BYTES_MAX, Payload
 from hdfsd.daemons.web.s3.signatures import URL_PARAMETERS, Signatures, claim_of
-from hdfsd.daemons.web.s3.staging import Staging
+from hdfsd.daemons.web.s3.staging import ATTEMPTS, Staging
 from hdfsd.daemons.web.s3.tree import Tree
 from hdfsd.daemons.web.webhdfs.contents import Contents
 
@@ -132,8 +133,8 @@ class S3Gateway(Collector):
         if not operation.streams:
             asked.document = await asked.payload.read()
         if not operation.is_long:
-            return await operation.handler(asked)
-        work = asyncio.ensure_future(self._or_error(request, operation.handler(asked)))
+            return await _handle(operation, asked)
+        work = asyncio.ensure_future(self._or_error(request, _handle(operation, asked)))
         self._long.add(work)
         work.add_done_callback(self._long.discard)
         if (await asyncio.wait((work,), timeout=PATIENCE_S))[0]:
@@ -161,6 +162,15 @@ class S3Gateway(Collector):
         yield from (requests, failures)
         yield GaugeMetricFamily("hdfsd_s3_running", "Requests in progress", self._running.total())
         yield CounterMetricFamily("hdfsd_s3_expired_uploads", "Expired uploads", self._expired)
+
+
+async def _handle(operation: Operation, asked: Asked) -> HttpResponse:
+    """Runs an operation. It starts again if another request removes a path between two of its
+    calls, unless it consumes the request's body."""
+    for _ in range(0 if operation.streams else ATTEMPTS - 1):
+        with suppress(FileNotFound):
+            return await operation.handler(asked)
+    return await operation.handler(asked)
 
 
 async def _with_signs_of_life(work: asyncio.Future[HttpResponse]) -> AsyncGenerator[bytes]:

@@ -3,7 +3,8 @@
 The two orders differ in two ways. HDFS compares bytes as signed, so `aé` precedes `ab`. S3 sorts a
 directory as its name with a slash, so `a-b` precedes `a/b`. But in both orders, all names with the
 same beginning are neighbours. So if a page of HDFS has all names with some beginning, they are
-simply sorted. Otherwise they are divided by their next byte, and each part is treated alike.
+simply sorted. If the names that begin with `a` need several pages, they are divided into groups
+such as `aa` to `af`, `ag`, and `ah` to `az`, until each group fits into a page.
 """
 
 from __future__ import annotations
@@ -43,7 +44,8 @@ class _Span(NamedTuple):
 
 
 _Part = list[Status] | bytes | _Span
-"""Entries that are known, a beginning that stands for all of its names, or a span of them."""
+"""A group of names that is still to be yielded: entries that have been fetched, all names with one
+beginning, or a span."""
 
 
 class OrderedDirectory:
@@ -74,6 +76,7 @@ class OrderedDirectory:
         exact = rows[:1] if rows[0].path == beginning else []
         is_directory = any(row.fileType == Status.IS_DIR for row in exact)
         rest = self._start[len(beginning) :] if self._start.startswith(beginning) else b""
+        # A directory sorts between the first two spans. HDFS has the third one before the others.
         low, middle, high = (
             _Span(beginning, max(first, rest[0] if rest else 0), last)
             for first, last in ((0, _SLASH - 1), (_SLASH + 1, 0x7F), (0x80, 0xFF))
@@ -92,8 +95,8 @@ class OrderedDirectory:
         return [rows[:whole], cut, _Span(beginning, cut[-1] + 1, last)]
 
     async def _between(self, first: bytes, last: bytes) -> tuple[list[Status], bool]:
-        """Returns entries from the name `first` to the names that begin with `last`, as far as one
-        page has them, and whether these are all. If they are not, there is at least one."""
+        """Returns the first page of the entries from the name `first` to the names that begin with
+        `last`, and whether it has all of them. An incomplete result is never empty."""
         page = await self._page_from(first)
         begin = bisect_left(page.places, name_order(first))
         end = bisect_right(page.places, name_order(last), key=lambda place: place[: len(last)])
@@ -113,7 +116,8 @@ class OrderedDirectory:
 
 
 def _shortly_before(name: bytes) -> bytes:
-    """Returns a name that precedes this one in HDFS, with hardly any name between them."""
+    """Returns a name that precedes this one in HDFS, with hardly any name between them. As
+    signed bytes, 0x80 is the lowest and 0x7F is the highest."""
     if not name or name[-1] == 0x80:
         return name[:-1]
     return name[:-1] + bytes([(name[-1] - 1) % 256]) + b"\x7f" * 4

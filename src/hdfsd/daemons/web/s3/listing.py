@@ -1,7 +1,8 @@
 """Driver. Finds the keys of a bucket in S3's order, and their ETags.
 
-A directory is a prefix while it has children. It is an object only if a client has put its key,
-which ends with a slash; the directory then has a record, which makes it a marker.
+A directory is an object only if a client has put its key, which ends with a slash. The directory
+then has a record, which makes it a marker. With the delimiter `/`, a directory is listed as a
+prefix if it has any children, even hidden ones, or if it is a marker or may be one.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from typing import NamedTuple
 
 from hdfsd.base.errors import AccessControl, FileNotFound
 from hdfsd.daemons.web.s3.key_order import OrderedDirectory
-from hdfsd.daemons.web.s3.names import flaw_of, is_unfinished
+from hdfsd.daemons.web.s3.names import flaw_of, is_hidden
 from hdfsd.daemons.web.s3.records import Record, Status, version_of
 from hdfsd.daemons.web.s3.tree import Tree, is_directory, is_file, name_of
 
@@ -22,6 +23,7 @@ CALLS_AT_ONCE = 100
 ETAGS_MAX = 100_000
 EMPTY_MD5 = "d41d8cd98f00b204e9800998ecf8427e"
 _AFTER_ALL = "\U0010ffff" * 4
+"""A suffix that makes a prefix sort after the keys that begin with it."""
 
 
 class Entry(NamedTuple):
@@ -71,7 +73,7 @@ async def _walk(
         fetch = partial(tree.page, f"{bucket_path}/{directory}".removesuffix("/"))
         return directory, OrderedDirectory(fetch, start.encode()).rows(beginning.encode())
 
-    if top == prefix > after:
+    if top == prefix > after:  # The prefix itself may be the key of a marker.
         own = await tree.status(f"{bucket_path}/{top[:-1]}")
         if own is not None and is_directory(own) and await is_marker(tree, own):
             yield Entry(top, own)
@@ -79,7 +81,7 @@ async def _walk(
     while stack:
         directory, rows = stack[-1]
         async for row in rows:
-            if is_unfinished(name := name_of(row)):
+            if is_hidden(name := name_of(row)):
                 continue
             if not is_directory(row):
                 if is_file(row) and directory + name > after:
@@ -107,8 +109,8 @@ async def _may_be_marker(tree: Tree, directory: Status) -> bool:
 
 
 class Etags:
-    """The ETags for listings. Each needs a call, but never changes for one version of a file. They
-    are kept for each user, because only a user who may read a file may learn its MD5."""
+    """A cache of ETags for listings, which would otherwise need a call for each file. It is
+    separate for each user, because only a user who may read a file may learn its MD5."""
 
     def __init__(self) -> None:
         self._known: dict[tuple[str, str], str] = {}

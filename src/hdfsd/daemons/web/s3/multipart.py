@@ -1,8 +1,9 @@
 """Driver. The operations of multipart uploads.
 
-An upload is a private directory of parts (`staging`). Its completion first joins them into one file
-in that directory, and then publishes that file. Both steps are atomic, and the file's name follows
-from the request, so a client can repeat an interrupted completion at any gateway.
+An upload is a hidden directory of parts (`staging`). Its completion joins them into the file
+`whole.ETAG.RANDOM` in that directory, and then publishes that file. Such a file is either empty or
+complete, and no name is used twice. So a client can repeat a completion at any gateway, even while
+an earlier attempt still runs.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ from hdfsd.daemons.web.s3.checksums import Digests
 from hdfsd.daemons.web.s3.documents import document, time_text
 from hdfsd.daemons.web.s3.errors import S3Error
 from hdfsd.daemons.web.s3.reads import SOURCE, source_of
-from hdfsd.daemons.web.s3.records import Record, headers_to_store, version_of
+from hdfsd.daemons.web.s3.records import Record, Status, headers_to_store, version_of
 from hdfsd.daemons.web.s3.removal import prune
 from hdfsd.daemons.web.s3.staging import UPLOAD_ID, Upload, first_mode_for, publish, replaced_by
 from hdfsd.daemons.web.s3.tree import ATTRIBUTE, Tree, is_file, name_of
@@ -89,11 +90,12 @@ async def create_multipart_upload(asked: Asked) -> HttpResponse:
     notes = await staging.own.status(staging.notes_of(tree.user, asked.bucket_path))
     if notes is not None and notes.childrenNum >= UPLOADS_MAX:
         raise S3Error("SlowDown", f"You have {UPLOADS_MAX} unfinished uploads here: abort some")
-    await replaced_by(target)
+    mode = first_mode_for(target, await replaced_by(target))
     upload = await staging.begin(target)
     plan = Plan(asked.key, upload.directory, asked.now_ms, stored, is_private, algorithm, kind)
     async with staging.discarding_on_error(target, upload):
-        await tree.make_directory(upload.path, 0o700, parents=False)
+        # Those who may read the object may enter the upload, or their `du` would fail on it.
+        await tree.make_directory(upload.path, mode and mode | (mode & 0o444) >> 2, parents=False)
         encoded = json.dumps(asdict(plan), ensure_ascii=False).encode()
         await staging.own.set_attribute(upload.note, encoded)
     content = {"Bucket": asked.bucket, "Key": asked.key, "UploadId": upload.upload_id}
@@ -155,14 +157,22 @@ async def _write(
     return path
 
 
-async def _stored_parts(tree: Tree, upload: Upload) -> dict[int, parts.Part]:
-    return parts.parts_among([row async for row in tree.children(upload.path)])
+async def _files_of(tree: Tree, upload: Upload) -> list[Status]:
+    rows = [row async for row in tree.children(upload.path)]
+    if not rows and await tree.status(upload.path) is None:
+        raise _no_such_upload()
+    return rows
 
 
 async def complete_multipart_upload(asked: Asked) -> HttpResponse:
     listed = parts.listed_in(asked.document)
     md5 = parts.md5_of(listed)
-    record = await _completed(asked, md5) or await _complete(asked, listed, md5)
+    try:
+        record = await _completed(asked, md5) or await _complete(asked, listed, md5)
+    except errors.HdfsdError:
+        if (of_another_attempt := await _completed(asked, md5)) is None:
+            raise
+        record = of_another_attempt
     content = {"Bucket": asked.bucket, "Key": asked.key, "ETag": f'"{md5}"'}
     if record.checksum is not None:
         content |= {**record.checksum.fields(), "ChecksumType": record.checksum.kind}
@@ -188,11 +198,12 @@ async def _complete(asked: Asked, listed: Sequence[parts.Listed], md5: str) -> R
     private = {"x-amz-acl": "private"} if plan.is_private else {}
     target = asked.target._replace(headers={**asked.headers, **private})
     mode = first_mode_for(target, await replaced_by(target))
-    whole = f"{upload.path}/whole.{md5}"
-    if (status := await tree.status(whole)) is not None and status.length:
-        record = await tree.record(status)
+    rows, stem = await _files_of(tree, upload), f"whole.{md5}."
+    if joined := [row for row in rows if row.length and name_of(row).startswith(stem)]:
+        whole, record = f"{upload.path}/{name_of(joined[0])}", await tree.record(joined[0])
     else:
-        chosen = parts.chosen(listed, await _stored_parts(tree, upload))
+        whole = f"{upload.path}/{stem}{secrets.token_hex(8)}"
+        chosen = parts.chosen(listed, parts.parts_among(rows))
         checksum = parts.checksum_of(chosen, plan.algorithm, plan.kind, asked.headers)
         record = Record(plan.headers, md5, checksum, upload=upload.upload_id)
         sources = [f"{upload.path}/{name_of(part.status)}" for part in chosen if part.status.length]
@@ -213,10 +224,9 @@ async def _join(
     async def create(pieces: AsyncIterator[bytes] | None) -> None:
         written = await _write(tree, upload, pieces, mode)
         await tree.set_attribute(written, record.encoded())
-        await tree.rename(written, whole, overwrite=pieces is not None)
+        await tree.rename(written, whole, overwrite=True)
 
-    with suppress(errors.FileAlreadyExists):  # Another attempt may be filling it right now.
-        await create(None)
+    await create(None)
     try:
         if sources:
             await tree.call("concat", client_namenode.ConcatRequestProto(trg=whole, srcs=sources))
@@ -258,7 +268,7 @@ async def list_parts(asked: Asked) -> HttpResponse:
         asked.number("part-number-marker", 0),
         min(asked.number("max-parts", PAGE_MAX), PAGE_MAX),
     )
-    stored = await _stored_parts(asked.tree, upload)
+    stored = parts.parts_among(await _files_of(asked.tree, upload))
     found = [stored[number] for number in sorted(stored) if number > after]
     content = {
         "Bucket": asked.bucket,
@@ -295,6 +305,7 @@ async def list_multipart_uploads(asked: Asked) -> HttpResponse:
                 found[plan.key[: at + len(delimiter)], ""] = None
             else:
                 found[plan.key, name_of(note)] = plan
+    # Without an id, the marker skips all uploads of its key: each id sorts before "~".
     places = sorted(place for place in found if place > (after_key, after_id or "~"))
     shown = [(*place, found[place]) for place in places[:count]]
     last_key, last_id, _ = shown[-1] if shown else ("", "", None)

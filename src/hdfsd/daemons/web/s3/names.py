@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from hdfsd.base import paths
 from hdfsd.client.replacement import COPYING_SUFFIX
 from hdfsd.daemons.web.s3.errors import S3Error
+from hdfsd.daemons.web.webhdfs.trash import TRASH
 
 KEY_BYTES_MAX = 1024
 OWN_DIRECTORY = ".s3"
@@ -40,9 +41,9 @@ def check_new_bucket(name: str) -> None:
         raise S3Error("InvalidBucketName", f"The name of a new bucket has {rule}")
 
 
-def is_unfinished(name: str) -> bool:
-    """Returns whether a name is that of an upload, or of another client's unfinished file."""
-    return name.endswith(COPYING_SUFFIX) and name.startswith(".")
+def is_hidden(name: str) -> bool:
+    """Returns whether a name is that of a trash, an upload, or another client's unfinished file."""
+    return name.startswith(".") and (name == TRASH or name.endswith(COPYING_SUFFIX))
 
 
 def flaw_of(key: str) -> str | None:
@@ -53,7 +54,7 @@ def flaw_of(key: str) -> str | None:
 def _flaw(name: str) -> str | None:
     if not name:
         return "an empty name, as in '//' or after a leading slash"
-    if name in (".", "..", paths.SNAPSHOT_DIRECTORY) or is_unfinished(name):
+    if name in (".", "..", paths.SNAPSHOT_DIRECTORY) or is_hidden(name):
         return f"the reserved name '{name}'"
     return "a colon" if ":" in name else None
 

@@ -31,7 +31,7 @@ _DIGEST = re.compile(r"[\w+/=-]*", re.ASCII)
 
 
 def version_of(status: Status, length: int | None = None) -> str:
-    """Returns a text that changes with a file's content. `length` is that of an open file."""
+    """Returns a file's inode, length and time as one text. `length` is that of an open file."""
     return (
         f"{status.fileId}-{status.length if length is None else length}-{status.modification_time}"
     )
@@ -55,7 +55,7 @@ class Record:
     @classmethod
     def parse(cls, stored: bytes | None) -> Record:
         """Returns an empty record for a missing or invalid attribute. Whoever may write to a file
-        can set it to anything, so nothing in it may become another header."""
+        can set the attribute, so its texts are checked before they become headers of a response."""
         with suppress(ValueError, TypeError, AttributeError, RecursionError):
             values = json.loads(stored or b"{}")
             checksum = Checksum(*values["checksum"]) if "checksum" in values else None
@@ -85,8 +85,8 @@ def is_header(value: str) -> bool:
 def headers_to_store(request: Mapping[str, str]) -> dict[str, str]:
     """Returns the headers of an upload that its object keeps. Raises S3Error."""
     kept = {k: v for k, v in request.items() if k in STORED_HEADERS or k.startswith(METADATA)}
-    encodings = [one.strip() for one in kept.pop("content-encoding", "").split(",")]
-    if encoding := ",".join(one for one in encodings if one != "aws-chunked"):
+    encodings = kept.pop("content-encoding", "").split(",")
+    if encoding := ",".join(one for one in encodings if one.strip() != "aws-chunked").strip():
         kept["content-encoding"] = encoding
     for name, value in kept.items():
         if not _is_stored(name, value):

@@ -55,10 +55,14 @@ async def _move_to_trash(tree: Tree, path: str, current: str, now_ms: int) -> No
     raise S3Error("ServiceUnavailable", f"The trash {current} has changed during the deletion")
 
 
-async def prune(tree: Tree, bucket_path: str, path: str) -> None:
-    """Removes a directory and its ancestors in the bucket, as far as they are empty and plain."""
-    while path.startswith(f"{bucket_path}/") and await remove_if_plain(tree, path):
+async def prune(tree: Tree, top: str, path: str) -> None:
+    """Removes a directory and its ancestors below `top`, as far as they are empty and plain."""
+    while path.startswith(f"{top}/") and await remove_if_plain(tree, path):
         path = posixpath.dirname(path)
+
+
+async def is_removable(tree: Tree, path: str, status: Status) -> bool:
+    return is_directory(status) and not status.childrenNum and await is_plain(tree, path, status)
 
 
 async def remove_if_plain(tree: Tree, path: str) -> bool:
@@ -66,7 +70,7 @@ async def remove_if_plain(tree: Tree, path: str) -> bool:
     with suppress(errors.AccessControl, errors.PathIsNotEmptyDirectory, errors.FileNotFound):
         if (status := await tree.status(path)) is None:
             return True
-        if is_directory(status) and not status.childrenNum and await is_plain(tree, path, status):
+        if await is_removable(tree, path, status):
             await tree.delete(path)
             return True
     return False
@@ -78,7 +82,8 @@ async def is_plain(tree: Tree, path: str, status: Status) -> bool:
     parent = await tree.status(above)
     if parent is None or status.flags & Status.SNAPSHOT_ENABLED or await tree.attributes(path):
         return False
-    if _inherited(status) != _inherited(parent):
+    # Another owner may be unable to create the directory again.
+    if status.owner not in (tree.user, parent.owner) or _inherited(status) != _inherited(parent):
         return False
     if status.flags & Status.HAS_CRYPT:
         found = await tree.call("getEZForPath", encryption.GetEZForPathRequestProto(src=path))

@@ -1,12 +1,16 @@
-"""Driver. Keeps unfinished uploads, and publishes each with one rename. Enforces P31.
+"""Driver. Keeps unfinished uploads, and publishes each with one rename, so that an object appears
+whole or not at all. Enforces P31.
 
-An upload is a hidden file or directory in the nearest existing directory of its key. There it gets
-the zone, the policies, the default ACL and the quotas of the object, and creates no prefix.
-Before that, the gateway notes it in its own directory, as `uploads/USER/BUCKET/ID`. So any gateway
-can find an upload, and can delete it when its client or its gateway has died.
+An upload is a hidden file or directory in the nearest existing directory of its key. So it has the
+zone, the policies, the default ACL and the quotas that the object will have, and no new directory
+shows up in listings before the object does.
+
+The gateway first notes each upload in its own directory, as `uploads/USER/BUCKET/ID`. So any
+gateway can delete it when its client or its gateway has died.
 
 The rename makes the conditions atomic. For `If-None-Match`, it may not overwrite. For `If-Match`,
-its target is the inode whose ETag was compared, which is missing once another write has won.
+its target is the inode whose ETag was compared, which is missing once another write has replaced
+it.
 """
 
 from __future__ import annotations
@@ -26,7 +30,7 @@ from hdfsd.daemons.web.s3.conditions import check_write
 from hdfsd.daemons.web.s3.errors import S3Error
 from hdfsd.daemons.web.s3.names import OWN_DIRECTORY, inode_path
 from hdfsd.daemons.web.s3.records import Status, version_of
-from hdfsd.daemons.web.s3.removal import prune, remove_if_plain
+from hdfsd.daemons.web.s3.removal import is_removable, prune, remove_if_plain
 from hdfsd.daemons.web.s3.tree import Tree, is_directory, name_of
 
 log = logging.getLogger(__name__)
@@ -79,15 +83,18 @@ async def nearest_directory(target: Target) -> tuple[str, Status]:
     raise S3Error("InvalidRequest", f"HDFS can't hold this key, because '{key}' is an object")
 
 
-async def replaced_by(target: Target) -> Status | None:
+async def replaced_by(target: Target, *, makes_room: bool = False) -> Status | None:
     """Returns the file that a write would replace now. Raises S3Error or AccessControl if the write
-    is not allowed."""
+    is not allowed. With `makes_room`, this deletes an empty directory that has the key's name."""
     tree, etag = target.tree, None
     old = await tree.status(target.path)
     if old is not None and is_directory(old):
-        if not await remove_if_plain(tree, target.path):
+        check_write(target.headers, None)
+        if not await is_removable(tree, target.path, old) or (
+            makes_room and not await remove_if_plain(tree, target.path)
+        ):
             raise S3Error("InvalidRequest", "HDFS can't hold this key, because it is a directory")
-        old = None
+        return None
     if old is not None:
         etag = (
             (await tree.record(old)).etag(version_of(old)) if "if-match" in target.headers else ""
@@ -117,8 +124,9 @@ async def publish(target: Target, written: str) -> None:
     for _ in range(ATTEMPTS):
         # Each of these errors means that another request has come between two of the calls.
         with suppress(FileAlreadyExists, FileNotFound):
-            if (old := await replaced_by(target)) is None:
+            if (old := await replaced_by(target, makes_room=True)) is None:
                 if posixpath.dirname(written) != (parent := posixpath.dirname(target.path)):
+                    await nearest_directory(target)  # An object may have taken a name on the way.
                     await tree.make_directory(parent, parents=True)
                 return await tree.rename(written, target.path)
             if not _is_private(target):
@@ -153,7 +161,7 @@ class Staging:
         except BaseException:
             with suppress(HdfsdError):  # What stays behind expires.
                 await self.discard(target.tree, upload.note)
-                await prune(target.tree, target.bucket_path, posixpath.dirname(target.path))
+                await prune(target.tree, upload.directory, posixpath.dirname(target.path))
             raise
 
     async def forget(self, upload: Upload) -> None:
@@ -163,7 +171,9 @@ class Staging:
 
     async def discard(self, tree: Tree, note: str) -> None:
         with suppress(FileNotFound):
-            await tree.delete(_found_by_inode(note), recursive=True)
+            # If the user could not create the upload, the deletion would be denied as well.
+            if await tree.status(path := _found_by_inode(note)) is not None:
+                await tree.delete(path, recursive=True)
         await self.own.delete(note)
 
     async def expire(self, tree_of: Callable[[str], Tree], before_ms: int) -> int:

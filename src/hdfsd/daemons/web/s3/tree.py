@@ -131,6 +131,11 @@ class Tree:
     def _modes(self, mode: int | None, widest: int) -> tuple[int, int]:
         return (widest & ~self.settings.umask, widest) if mode is None else (mode, mode)
 
+    async def set_mode(self, path: str, mode: int) -> None:
+        permission = acl.FsPermissionProto(perm=mode)
+        request = client_namenode.SetPermissionRequestProto(src=path, permission=permission)
+        await self.call("setPermission", request)
+
     async def set_owner(self, path: str, user: str) -> None:
         await self.call("setOwner", client_namenode.SetOwnerRequestProto(src=path, username=user))
 

@@ -93,8 +93,11 @@ async def _store(
     if asked.key.endswith("/"):
         return await _store_marker(asked, pieces, headers)
     tree, target, staging = asked.tree, asked.target, asked.staging
-    new = tree.new_file(first_mode_for(target, await replaced_by(target)))
     for _ in range(ATTEMPTS):
+        try:
+            new = tree.new_file(first_mode_for(target, await replaced_by(target)))
+        except FileNotFound:  # Another write has just replaced the object.
+            continue
         upload = await staging.begin(target)
         async with staging.discarding_on_error(target, upload):
             try:
@@ -109,7 +112,7 @@ async def _store(
             await publish(target, upload.path)
         await staging.forget(upload)
         return status.modification_time
-    raise S3Error("SlowDown", "Other requests keep removing the directory of this key")
+    raise S3Error("SlowDown", "Other requests keep changing this key or its directory")
 
 
 async def _store_marker(asked: Asked, pieces: AsyncIterator[bytes], headers: dict[str, str]) -> int:
@@ -120,12 +123,13 @@ async def _store_marker(asked: Asked, pieces: AsyncIterator[bytes], headers: dic
     old = await tree.status(path)
     exists = old is not None and is_directory(old) and await is_marker(tree, old)
     check_write(asked.headers, f'"{EMPTY_MD5}"' if exists else None)
+    is_private = "x-amz-acl" in asked.headers
     try:
-        await tree.make_directory(
-            path, 0o700 if "x-amz-acl" in asked.headers else None, parents=True
-        )
+        await tree.make_directory(path, 0o700 if is_private else None, parents=True)
     except FileAlreadyExists:
         raise S3Error("InvalidRequest", "HDFS can't hold this key beside that object") from None
+    if is_private and old is not None:
+        await tree.set_mode(path, 0o700)
     await tree.set_attribute(path, Record(headers, EMPTY_MD5).encoded())
     return asked.now_ms
 
