@@ -9,7 +9,7 @@ ACTIONLINT := $(HADOOP)/actionlint/bin/actionlint
 CROSS := $(abspath $(HADOOP)/cross)
 # A caller who has cargo-zigbuild builds the wheels with their own Rust.
 WHEEL_TOOLS := $(if $(shell command -v cargo-zigbuild),,$(CROSS)/bin/cargo-zigbuild)
-APPLICATIONS := $(foreach name,pyspark hbase spark flink hive iceberg,$(HADOOP)/apps/$(name)/.complete)
+APPLICATIONS := $(foreach name,pyspark hbase spark flink hive iceberg s3 s3-tools,$(HADOOP)/apps/$(name)/.complete)
 OTHER_JARS := $(HADOOP)/router/.complete $(HADOOP)/newest/.complete
 OLD_JARS := $(foreach version,2.7.7 2.10.2 3.1.4 3.3.6,$(HADOOP)/old/$(version)/.complete)
 JAVA8 := $(HADOOP)/java8/bin/java
@@ -149,6 +149,10 @@ $(HADOOP)/apps/%/.complete: tests/apps/%/pom.xml
 $(HADOOP)/apps/pyspark/.complete: tests/apps/spark/requirements.txt
 	$$(scripts/need-python) -m venv --clear $(@D)
 	$(@D)/bin/pip install -q --disable-pip-version-check --require-hashes -r $<
+	@touch $@
+
+$(HADOOP)/apps/s3-tools/.complete:
+	scripts/from-conda-forge $(abspath $(@D)) awscli rclone nginx duckdb-cli duckdb-extension-httpfs
 	@touch $@
 
 $(HADOOP)/newest/native: | $(HADOOP)/newest/.complete $(LIBHADOOP)

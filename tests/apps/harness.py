@@ -99,11 +99,14 @@ class Application:
         options = ("-proc:none", "-d", str(self.directory), "-cp", self._class_path(libraries))
         subprocess.run(["javac", *options, str(source)], check=True, timeout=PATIENCE_S)
 
-    def java(self, name: str, libraries: Sequence[Path], *arguments: str) -> Program:
+    def java(
+        self, name: str, libraries: Sequence[Path], *arguments: str, **variables: str
+    ) -> Program:
         """Starts a class with the jars of the directories in `libraries`."""
         opens = [f"--add-opens=java.base/{package}=ALL-UNNAMED" for package in OPENED_PACKAGES]
         options = ("-Xmx512m", *JVM, *opens, f"-Djava.io.tmpdir={self.directory}")
-        return self.start(name, ["java", *options, "-cp", self._class_path(libraries), *arguments])
+        command = ["java", *options, "-cp", self._class_path(libraries), *arguments]
+        return self.start(name, command, **variables)
 
     def _class_path(self, libraries: Sequence[Path]) -> str:
         jars = [f"{library}/*" for library in libraries]

@@ -1,10 +1,11 @@
-"""Adapter. `jobs.py KIND` runs rounds of a Spark job until its input ends, then prints the result.
+"""Adapter. `jobs.py KIND [URL]` runs rounds of a job until its input ends, then prints the result.
 
 It runs in Spark's own Python environment. Tasks are not repeated, so any error ends the program.
 """
 
 import itertools
 import json
+import os
 import select
 import sys
 
@@ -96,13 +97,14 @@ SETTINGS = {
     "spark.databricks.delta.properties.defaults.checkpointInterval": "3",
     # With small row groups a task writes all the time, not only when it closes its file.
     "spark.hadoop.parquet.block.size": "65536",
+    "spark.hadoop.fs.s3a.endpoint": os.environ.get("AWS_ENDPOINT_URL", ""),
 }
 
 
 def main():
-    kind = sys.argv[1]
+    kind, url, *_ = *sys.argv[1:], f"hdfs://hdfsd/{sys.argv[1]}"
     spark = SparkSession.builder.config(map=SETTINGS).getOrCreate()
-    {"parquet": parquet, "delta": delta, "stream": stream}[kind](spark, f"hdfs://hdfsd/{kind}")
+    {"parquet": parquet, "delta": delta, "stream": stream}[kind](spark, url)
     spark.stop()
 
 

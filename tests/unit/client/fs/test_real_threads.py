@@ -5,7 +5,11 @@ from __future__ import annotations
 import subprocess
 import sys
 
+import pytest
+
 from tests.support.waiting import PATIENCE_S
+
+pytestmark = pytest.mark.slow  # The quick tests run without gevent.
 
 FIRST_THREAD = """
 import gevent.monkey
