@@ -184,7 +184,7 @@ $(BENCH_VENV)/.pyarrow: $(BENCH_VENV)/.ready
 
 $(BENCH_VENV)/.s3: $(BENCH_VENV)/.ready
 	scripts/need wrk wrk bench-s3 curl curl bench-s3
-	$(BENCH_VENV)/bin/pip install -q --disable-pip-version-check 'boto3[crt]' pytest
+	$(BENCH_VENV)/bin/pip install -q --disable-pip-version-check 'boto3[crt]'
 	@touch $@
 
 bench bench-outages bench-slopes bench-journal $(EXPERIMENTS): $(BENCH_VENV)/.ready $(HADOOP)/newest/native

@@ -1,4 +1,7 @@
-"""Adapter. Clients of the S3 gateway, and further gateways for a local cluster."""
+"""Adapter. Clients of the S3 gateway, and further gateways for a local cluster.
+
+The benchmark uses this module too, so it must work without pytest.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +11,6 @@ from pathlib import Path
 from typing import Any
 
 import boto3
-import pytest
 from botocore.config import Config
 from botocore.exceptions import ClientError
 
@@ -33,9 +35,12 @@ def s3_client(env: Mapping[str, str], attempts: int = 1, **options: Any) -> Any:
 
 @contextmanager
 def refused(code: str, text: str = "") -> Iterator[None]:
-    with pytest.raises(ClientError) as raised:
+    try:
         yield
-    error = raised.value.response["Error"]
+    except ClientError as raised:
+        error = raised.response["Error"]
+    else:
+        raise AssertionError(f"The request was not refused with {code}")
     assert (error["Code"], text in error["Message"]) == (code, True), error
 
 
