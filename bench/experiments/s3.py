@@ -62,6 +62,7 @@ def start_peers(stack: ExitStack, top: Path) -> dict[str, Mapping[str, str]]:
             *("server", "-s3", f"-dir={top}", f"-ip={HOST}", f"-ip.bind={HOST}"),
             *(f"-{name}={port}" for name, port in zip(names, ports, strict=True)),
             *("-s3.port.iceberg=0", "-volume.max=100", "-master.volumeSizeLimitMB=1024"),
+            "-master.telemetry=false",
         ],
     }
     for (name, words), port in zip(commands.items(), (minio, ports[0]), strict=True):
@@ -164,7 +165,8 @@ def main() -> None:
         cluster = stack.enter_context(Cluster(datanodes=1, s3=True, directory=top / "cluster"))
         turns: dict[str, dict[str, Turn]] = {}
         for name, env in (start_peers(stack, top) | {OURS: cluster.env}).items():
-            fill(s3 := stack.enter_context(closing(s3_client(env))))
+            # SeaweedFS fails some requests while it creates its first volumes.
+            fill(s3 := stack.enter_context(closing(s3_client(env, attempts=10))))
             turns[name] = turns_of(s3, top, options.seconds)
         turns[FSSPEC] = {
             WRITING: partial(mib_per_second, partial(cluster.fs.put_file, top / "large", "/large")),

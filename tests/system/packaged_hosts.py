@@ -6,6 +6,7 @@ A build takes minutes. If $HDFSD_DEBS names a directory, its `hdfsd_VERSION_*.de
 from __future__ import annotations
 
 import os
+import platform
 import re
 import subprocess
 from collections.abc import Callable, Iterator
@@ -33,7 +34,9 @@ def package_of(scratch: Path, version: str = __version__, commit: str | None = N
             pytest.skip(f"no commit {commit} here; try git fetch --unshallow")
         (source := scratch / commit).mkdir()
         subprocess.run(["tar", "-x"], cwd=source, input=tar.stdout, check=True)
-    subprocess.run(["make", "deb", f"DIST={scratch}/dist"], cwd=source, check=True)
+    # The build of an earlier release would otherwise find the libraries of another compiler first.
+    env = {**os.environ, "LD_LIBRARY_PATH": f"/lib/{platform.machine()}-linux-gnu"}
+    subprocess.run(["make", "deb", f"DIST={scratch}/dist"], cwd=source, env=env, check=True)
     (package,) = (scratch / "dist").glob(pattern)
     return package
 
