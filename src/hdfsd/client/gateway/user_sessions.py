@@ -46,6 +46,7 @@ class UserSessions:
         dice: Dice,
         local: LocalDataNode | None = None,
         sessions_max: int = sys.maxsize,
+        packets_in_flight_max: int = PACKETS_IN_FLIGHT_MAX,
         http: HttpClient | None = None,
     ) -> None:
         """Creates the thread pool. `local` is the DataNode that runs in this process, if there is
@@ -53,7 +54,7 @@ class UserSessions:
         data = replace(
             settings.data,
             packet_bytes=PACKET_BYTES,
-            packets_in_flight_max=PACKETS_IN_FLIGHT_MAX,
+            packets_in_flight_max=packets_in_flight_max,
             # WebHDFS has no other kind of file checksums.
             checksum_combine_mode="MD5MD5CRC",
         )

@@ -43,6 +43,8 @@ Usage: hdfsd s3 {SITE}
 Runs the gateway through which S3's clients use HDFS. `hdfsd s3 keys --help` explains its keys."""
 IDLE_STREAMS_MAX = 32
 """The number of connections to DataNodes that are kept for each user's next reads."""
+PACKETS_IN_FLIGHT_MAX = 2
+"""An upload's MD5 limits its rate, so further packets would only take memory."""
 
 
 def require_libraries() -> None:
@@ -56,7 +58,7 @@ async def serve(conf: Configuration, settings: S3Settings, ports: RealPorts) -> 
     from hdfsd.daemons.web.s3.gateway import S3Gateway
     from hdfsd.daemons.web.s3.tree import Tree
 
-    cluster = Cluster(conf, ports, settings.user)
+    cluster = Cluster(conf, ports, settings.user, PACKETS_IN_FLIGHT_MAX)
     trees: dict[str, Tree] = {}  # Only administrators can add users, so this stays small.
     idle: list[IdleStreams] = []
 

@@ -11,7 +11,7 @@ from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.base.errors import ConfigError
 from hdfsd.client.fs.namenode_calls import namenode_proxy
 from hdfsd.client.gateway.user_files import UserFiles
-from hdfsd.client.gateway.user_sessions import UserSessions
+from hdfsd.client.gateway.user_sessions import PACKETS_IN_FLIGHT_MAX, UserSessions
 from hdfsd.client.namenodes.proxy import NameNodeProxy, namenodes_behind, proxy_of
 from hdfsd.daemons.real_ports import RealPorts
 from hdfsd.protocol.rpc.connection import Caller
@@ -22,7 +22,13 @@ from hdfsd.protocol.wire.services import GET_USER_MAPPINGS_PROTOCOL
 class Cluster:
     """The NameNodes behind fs.defaultFS, as this gateway calls them for its users."""
 
-    def __init__(self, conf: Configuration, ports: RealPorts, user: str) -> None:
+    def __init__(
+        self,
+        conf: Configuration,
+        ports: RealPorts,
+        user: str,
+        packets_in_flight_max: int = PACKETS_IN_FLIGHT_MAX,
+    ) -> None:
         """Finds the NameNodes. `user` is the gateway's own. Raises ConfigError."""
         self.settings = ClientSettings.from_configuration(conf)
         found = uris.default_filesystem(self.settings.default_fs)
@@ -37,7 +43,11 @@ class Cluster:
         self._ports = ports
         self._user = user
         self._sessions = UserSessions(
-            self.settings, network=ports.network, dice=ports.dice, http=ports.http_client
+            self.settings,
+            network=ports.network,
+            dice=ports.dice,
+            http=ports.http_client,
+            packets_in_flight_max=packets_in_flight_max,
         )
 
     def connect(self, user: str) -> NameNodeProxy:
