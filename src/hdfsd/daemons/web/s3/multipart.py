@@ -144,11 +144,15 @@ async def upload_part_copy(asked: Asked) -> HttpResponse:
     return copy_result("CopyPartResult", digests, asked.now_ms)
 
 
+def _unused_path(upload: Upload, stem: str) -> str:
+    return f"{upload.path}/{stem}{secrets.token_hex(8)}"
+
+
 async def _write(
     tree: Tree, upload: Upload, pieces: AsyncIterator[bytes] | None, mode: int | None = None
 ) -> str:
     """Writes a file of an upload under a random name, and returns its path."""
-    path = f"{upload.path}/new.{secrets.token_hex(8)}"
+    path = _unused_path(upload, "new.")
     try:
         writer = await tree.files.create(path, tree.new_file(mode))
     except errors.FileNotFound:
@@ -202,7 +206,7 @@ async def _complete(asked: Asked, listed: Sequence[parts.Listed], md5: str) -> R
     if joined := [row for row in rows if row.length and name_of(row).startswith(stem)]:
         whole, record = f"{upload.path}/{name_of(joined[0])}", await tree.record(joined[0])
     else:
-        whole = f"{upload.path}/{stem}{secrets.token_hex(8)}"
+        whole = _unused_path(upload, stem)
         chosen = parts.chosen(listed, parts.parts_among(rows))
         checksum = parts.checksum_of(chosen, plan.algorithm, plan.kind, asked.headers)
         record = Record(plan.headers, md5, checksum, upload=upload.upload_id)

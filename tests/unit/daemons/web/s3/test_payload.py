@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import suppress
 
 import pytest
@@ -13,8 +13,10 @@ from hypothesis import strategies as st
 from hdfsd.base.ports.http import HttpRequest
 from hdfsd.daemons.web.s3.aws_chunks import AwsChunks
 from hdfsd.daemons.web.s3.errors import S3Error
+from hdfsd.daemons.web.s3.parts import listed_in
 from hdfsd.daemons.web.s3.payload import Payload
 from hdfsd.daemons.web.s3.signatures import URL_PARAMETERS, Signatures, claim_of
+from hdfsd.daemons.web.s3.writes import _deletions_in
 
 SECRET = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"
 NOW_S = 1_369_353_600
@@ -138,3 +140,28 @@ def test_any_presigned_url_is_refused_with_an_error_of_s3(data: st.DataObject) -
     request = HttpRequest("GET", data.draw(st.text()), query, {"host": "h"}, pieces(b"", 1))
     with pytest.raises(S3Error):
         Signatures(request, claim_of(request, NOW_S), SECRET)
+
+
+TAGS = ("CompleteMultipartUpload", "Delete", "Part", "PartNumber", "ETag", "Object", "Key", "x:y")
+TEXTS = st.sampled_from(("1", "0" * 32, "&x;", "&#0;", "<!DOCTYPE a>", "<![CDATA[")) | st.text()
+ELEMENTS = st.recursive(
+    TEXTS,
+    lambda inner: (
+        st.builds("<{0}>{1}</{0}>".format, st.sampled_from(TAGS), inner)
+        | st.builds(str.__add__, inner, inner)
+    ),
+)
+
+
+@pytest.mark.parametrize(
+    ("root", "parse"), [("CompleteMultipartUpload", listed_in), ("Delete", _deletions_in)]
+)
+@given(content=ELEMENTS, encoding=st.sampled_from(("utf-8", "utf-16", "utf-7", "euc-jp", "none")))
+def test_any_document_is_parsed_or_refused_with_an_error_of_s3(
+    root: str, parse: Callable[[bytes], object], content: str, encoding: str
+) -> None:
+    document = f'<?xml version="1.0" encoding="{encoding}"?><{root}>{content}</{root}>'
+    try:
+        assert parse(document.encode())
+    except S3Error as error:
+        assert error.status in (400, 501)  # noqa: PT017
