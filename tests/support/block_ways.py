@@ -14,7 +14,7 @@ import numpy as np
 
 from hdfsd.base.config.replicas.placement import PlacementPolicy
 from hdfsd.base.ids import Block, BlockId, GenStamp
-from hdfsd.base.stamp_gaps import StampGap
+from hdfsd.base.storage.stamp_gaps import StampGap
 from hdfsd.namenode.blocks import block_columns
 from hdfsd.namenode.blocks.blockmap import BlockState, CorruptReason
 from hdfsd.namenode.blocks.host_lists import HostEntry, HostLists

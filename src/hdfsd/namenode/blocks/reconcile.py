@@ -18,7 +18,7 @@ import numpy as np
 
 from hdfsd.base.errors import UnregisteredNode
 from hdfsd.base.ids import Block, BlockId, GenStamp, is_legacy
-from hdfsd.base.stamp_gaps import StampGap
+from hdfsd.base.storage.stamp_gaps import StampGap
 from hdfsd.base.twins import restated_in
 from hdfsd.namenode.blocks.blockmap import (
     BEING_WRITTEN,

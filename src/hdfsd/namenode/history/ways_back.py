@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from dataclasses import asdict, dataclass, replace
 
 from hdfsd.base.ids import FIRST_BLOCK_ID, Block
-from hdfsd.base.stamp_gaps import StampGap
+from hdfsd.base.storage.stamp_gaps import StampGap
 from hdfsd.journal.editlog import ops
 from hdfsd.journal.editlog.ops import EditOp, XAttr
 from hdfsd.namenode.history import histories

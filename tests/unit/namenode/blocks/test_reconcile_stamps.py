@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from hdfsd.base.ids import Block
-from hdfsd.base.stamp_gaps import StampGap
+from hdfsd.base.storage.stamp_gaps import StampGap
 from hdfsd.namenode.blocks.blockmap import CorruptMark, CorruptReason
 from hdfsd.protocol.wire.replica_state import ReplicaState
 from tests.unit.namenode.blocks.repair.test_removals_limits import both_ways

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from hdfsd.base.config.settings.namespace import Limits
 from hdfsd.base.ids import Block
-from hdfsd.base.stamp_gaps import StampGap
+from hdfsd.base.storage.stamp_gaps import StampGap
 from hdfsd.journal.editlog import codec, files, ops, segment
 from hdfsd.journal.history.restore_point import not_restored
 from hdfsd.journal.rules.durable_edits import RemoteSegment

@@ -3,7 +3,7 @@ from __future__ import annotations
 import pytest
 
 from hdfsd.base.ids import Block
-from hdfsd.base.stamp_gaps import StampGap
+from hdfsd.base.storage.stamp_gaps import StampGap
 
 
 @pytest.mark.parametrize(
