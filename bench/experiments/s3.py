@@ -32,6 +32,7 @@ from tests.support.real.processes import Process
 from tests.support.real.s3 import MIB, s3_client
 from tests.support.waiting import wait_for
 
+PART = "s3"
 PEERS = Path(os.environ.get("HDFSD_S3_PEERS") or ROOT / ".hadoop/s3-peers") / "bin"
 KEY = {"AWS_ACCESS_KEY_ID": "benchmark", "AWS_SECRET_ACCESS_KEY": "benchmark"}
 BUCKET, OBJECTS, LARGE_MIB, UPLOADS = "bench", 1000, 256, 64
@@ -186,7 +187,7 @@ def main() -> None:
     peak = f"With {UPLOADS} such uploads at once, the gateway's memory peaks at {memory:.0f} MiB."
     content = pages.show(pages.paragraphs([markdown(["work", *turns], rows), peak]))
     if pages.is_plain_installation():
-        pages.update(pages.BENCHMARKS, {"s3": content})
+        pages.update(pages.BENCHMARKS, {PART: content})
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from hdfsd.daemons.web.server.access_rules import RULES, Access
+from tests.support.real.commands import IGNORE_SPACE
 from tests.support.real.mini_cluster import SMALL, MiniCluster, StartCluster
 from tests.support.real.ports import free_ports
 from tests.system.security.test_http_access import Web
@@ -93,6 +94,6 @@ def test_a_browser_is_offered_a_login(web: Web, browser: Any) -> None:
 
 
 def test_the_doctor_of_an_ordinary_user_reads_the_pages(web: Web) -> None:
-    report = json.loads(web.cluster.acting_as("bob").run("doctor", "--json").stdout)
+    report = json.loads(web.cluster.acting_as("bob").run("doctor", "--json", *IGNORE_SPACE).stdout)
     assert [one for one in report["findings"] if one["severity"] == "critical"] == []
     assert [line for line in report["notChecked"] if "/jmx" in line or "/conf" in line] == []
