@@ -17,6 +17,7 @@ from hdfsd.daemons.web.s3.errors import S3Error
 from hdfsd.daemons.web.s3.listing import Entry
 from hdfsd.daemons.web.s3.names import check_new_bucket, is_bucket
 from hdfsd.daemons.web.s3.removal import is_plain, remove_if_plain
+from hdfsd.daemons.web.s3.staging import is_private
 from hdfsd.daemons.web.s3.tree import Tree, is_directory, name_of
 
 PAGE_MAX = 1000
@@ -58,7 +59,7 @@ async def create_bucket(asked: Asked) -> HttpResponse:
             if place.text not in (None, asked.region):
                 rule = "A bucket lies in whichever region a request is signed for"
                 raise S3Error("InvalidLocationConstraint", f"{rule}, here {asked.region}")
-    mode = 0o700 if "x-amz-acl" in asked.headers else None
+    mode = 0o700 if is_private(asked.headers) else None
     await asked.tree.make_directory(asked.bucket_path, mode, parents=False)
     return HttpResponse(200, {"Location": f"/{asked.bucket}"})
 

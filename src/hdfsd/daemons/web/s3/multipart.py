@@ -28,7 +28,15 @@ from hdfsd.daemons.web.s3.errors import S3Error
 from hdfsd.daemons.web.s3.reads import SOURCE, source_of
 from hdfsd.daemons.web.s3.records import Record, Status, headers_to_store, version_of
 from hdfsd.daemons.web.s3.removal import prune
-from hdfsd.daemons.web.s3.staging import UPLOAD_ID, Upload, first_mode_for, publish, replaced_by
+from hdfsd.daemons.web.s3.staging import (
+    UPLOAD_ID,
+    Upload,
+    first_mode_for,
+    is_private,
+    marker_with_data,
+    publish,
+    replaced_by,
+)
 from hdfsd.daemons.web.s3.tree import ATTRIBUTE, Tree, is_file, name_of
 from hdfsd.daemons.web.s3.writes import (
     closed_status,
@@ -45,7 +53,7 @@ UPLOADS_MAX = 10_000
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """What the gateway's note says about a multipart upload."""
+    """A plan keeps the options that began a multipart upload. The upload's note stores it."""
 
     key: str
     directory: str
@@ -81,18 +89,18 @@ async def _upload_of(asked: Asked) -> tuple[Upload, Plan]:
 async def create_multipart_upload(asked: Asked) -> HttpResponse:
     tree, target, staging, headers = asked.tree, asked.target, asked.staging, asked.headers
     if asked.key.endswith("/"):
-        raise S3Error("InvalidRequest", "A key that ends with a slash is a directory, without data")
+        raise marker_with_data()
     algorithm, kind = headers.get("x-amz-checksum-algorithm"), headers.get("x-amz-checksum-type")
     if algorithm or kind:
         algorithm = checksums.algorithm_named(algorithm or "without an algorithm")
         kind = checksums.kind_for(algorithm, kind)
-    stored, is_private = headers_to_store(headers), "x-amz-acl" in headers
+    stored, private = headers_to_store(headers), is_private(headers)
     notes = await staging.own.status(staging.notes_of(tree.user, asked.bucket_path))
     if notes is not None and notes.childrenNum >= UPLOADS_MAX:
         raise S3Error("SlowDown", f"You have {UPLOADS_MAX} unfinished uploads here: abort some")
     mode = first_mode_for(target, await replaced_by(target))
     upload = await staging.begin(target)
-    plan = Plan(asked.key, upload.directory, asked.now_ms, stored, is_private, algorithm, kind)
+    plan = Plan(asked.key, upload.directory, asked.now_ms, stored, private, algorithm, kind)
     async with staging.discarding_on_error(target, upload):
         # Those who may read the object may enter the upload, or their `du` would fail on it.
         await tree.make_directory(upload.path, mode and mode | (mode & 0o444) >> 2, parents=False)

@@ -1,4 +1,4 @@
-"""Core. What S3 knows about an object beyond its file's status, and how that is stored.
+"""Core. Encodes and parses the record that holds an object's headers, ETag and checksum.
 
 A record is JSON in one extended attribute. It names the version of the file for which its ETag and
 checksum hold, so a change through HDFS outdates them without any help from the NameNode. The other

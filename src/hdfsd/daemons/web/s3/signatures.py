@@ -35,7 +35,7 @@ _TIME = re.compile(r"\d{8}T\d{6}Z")
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Claim:
-    """What a request says about its signature."""
+    """A claim holds a request's signature and its parameters, none of which is verified yet."""
 
     key_id: str
     region: str

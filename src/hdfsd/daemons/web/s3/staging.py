@@ -70,6 +70,10 @@ def no_such_bucket() -> S3Error:
     return S3Error("NoSuchBucket", "The specified bucket does not exist")
 
 
+def marker_with_data() -> S3Error:
+    return S3Error("InvalidRequest", "A key that ends with a slash is a directory, without data")
+
+
 async def nearest_directory(target: Target) -> tuple[str, Status]:
     """Returns the deepest existing directory above an object. Raises S3Error."""
     path = posixpath.dirname(target.path)
@@ -107,15 +111,16 @@ async def replaced_by(target: Target, *, makes_room: bool = False) -> Status | N
 
 def first_mode_for(target: Target, old: Status | None) -> int | None:
     """Returns the mode of an upload's file, or None for the usual one."""
-    if _is_private(target):
+    if is_private(target.headers):
         return 0o600
     if old is None:
         return None
     return first_mode(old.permission.perm, has_acl=bool(old.flags & Status.HAS_ACL))
 
 
-def _is_private(target: Target) -> bool:
-    return "x-amz-acl" in target.headers
+def is_private(headers: Mapping[str, str]) -> bool:
+    """Returns whether a request has the canned ACL `private`. `operations` refuses all others."""
+    return "x-amz-acl" in headers
 
 
 async def publish(target: Target, written: str) -> None:
@@ -129,7 +134,7 @@ async def publish(target: Target, written: str) -> None:
                     await nearest_directory(target)  # An object may have taken a name on the way.
                     await tree.make_directory(parent, parents=True)
                 return await tree.rename(written, target.path)
-            if not _is_private(target):
+            if not is_private(target.headers):
                 await tree.files.copy_access(target.path, written)
             name = inode_path(old.fileId) if by_inode else target.path
             return await tree.rename(written, name, overwrite=True)

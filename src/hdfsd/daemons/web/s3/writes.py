@@ -24,6 +24,8 @@ from hdfsd.daemons.web.s3.removal import delete_file, prune
 from hdfsd.daemons.web.s3.staging import (
     ATTEMPTS,
     first_mode_for,
+    is_private,
+    marker_with_data,
     nearest_directory,
     publish,
     replaced_by,
@@ -117,18 +119,18 @@ async def _store(
 
 async def _store_marker(asked: Asked, pieces: AsyncIterator[bytes], headers: dict[str, str]) -> int:
     async for _ in pieces:
-        raise S3Error("InvalidRequest", "A key that ends with a slash is a directory, without data")
+        raise marker_with_data()
     tree, path = asked.tree, asked.path
     await nearest_directory(asked.target)
     old = await tree.status(path)
     exists = old is not None and is_directory(old) and await is_marker(tree, old)
     check_write(asked.headers, f'"{EMPTY_MD5}"' if exists else None)
-    is_private = "x-amz-acl" in asked.headers
+    private = is_private(asked.headers)
     try:
-        await tree.make_directory(path, 0o700 if is_private else None, parents=True)
+        await tree.make_directory(path, 0o700 if private else None, parents=True)
     except FileAlreadyExists:
         raise S3Error("InvalidRequest", "HDFS can't hold this key beside that object") from None
-    if is_private and old is not None:
+    if private and old is not None:
         await tree.set_mode(path, 0o700)
     await tree.set_attribute(path, Record(headers, EMPTY_MD5).encoded())
     return asked.now_ms
