@@ -378,6 +378,38 @@ def test_requests_have_the_rights_of_their_user(cluster: Cluster, s3: Any, bucke
         raised.value.close()
 
 
+def test_a_new_bucket_is_private_unless_the_root_has_a_default_acl(cluster: Cluster) -> None:
+    with (
+        closing(s3_client(cluster.env)) as owner,
+        closing(s3_client(cluster.user("bob").env)) as bob,
+    ):
+        owner.create_bucket(Bucket="closed")
+        run(cluster, "dfs", "-setfacl", "-m", "default:user:bob:r-x", "/")
+        owner.create_bucket(Bucket="shared")
+        run(cluster, "dfs", "-setfacl", "-k", "/")
+        for name in ("closed", "shared"):
+            owner.put_object(Bucket=name, Key="key", Body=b"x")
+        assert content_of(bob, "shared", "key") == b"x"
+        with refused("AccessDenied"):
+            bob.get_object(Bucket="closed", Key="key")
+        owner.delete_object(Bucket="closed", Key="key")
+        cluster.fs.chown("/closed", "alice")
+        owner.delete_bucket(Bucket="closed")
+
+
+@pytest.mark.parametrize(("mode", "of_copy"), [(0o600, 0o600), (0o440, 0o640), (0o777, 0o644)])
+def test_a_copy_is_no_more_open_than_its_source(
+    cluster: Cluster, s3: Any, bucket: str, mode: int, of_copy: int
+) -> None:
+    s3.put_object(**(source := {"Bucket": bucket, "Key": "source"}), Body=LARGE)
+    cluster.fs.chmod(f"/{bucket}/source", mode)
+    s3.copy_object(Bucket=bucket, Key="whole", CopySource=source)
+    s3.copy(source, bucket, "in-parts")
+    assert s3.head_object(Bucket=bucket, Key="in-parts")["ETag"].endswith('-2"')
+    for key in ("whole", "in-parts"):
+        assert cluster.fs.info(f"/{bucket}/{key}")["mode"] & 0o777 == of_copy
+
+
 def test_only_administrators_manage_keys_and_a_deleted_one_ends(
     cluster: Cluster, bucket: str
 ) -> None:

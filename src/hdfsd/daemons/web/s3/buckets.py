@@ -60,7 +60,8 @@ async def create_bucket(asked: Asked) -> HttpResponse:
                 rule = "A bucket lies in whichever region a request is signed for"
                 raise S3Error("InvalidLocationConstraint", f"{rule}, here {asked.region}")
     mode = 0o700 if is_private(asked.headers) else None
-    await asked.tree.make_directory(asked.bucket_path, mode, parents=False)
+    # S3's users expect a new bucket to be private, so only a default ACL of the root can open it.
+    await asked.tree.make_directory(asked.bucket_path, mode, parents=False, umask=0o077)
     return HttpResponse(200, {"Location": f"/{asked.bucket}"})
 
 
@@ -80,8 +81,9 @@ async def delete_bucket(asked: Asked) -> HttpResponse:
     if await _page(asked, "", 1, delimiter="") != ([], False):
         raise S3Error("BucketNotEmpty", "The bucket that you tried to delete is not empty")
     await tree.require(asked.root or "/", "WRITE")
-    # `is_plain` must ignore the mode here, because S3's clients also create private buckets.
-    if status.owner == tree.user and not status.flags & status.HAS_ACL:
+    # `is_plain` must ignore the mode here, because new buckets are private.
+    is_usual = status.owner == tree.user or status.permission.perm == 0o700
+    if is_usual and not status.flags & status.HAS_ACL:
         status.permission.perm = 0o777 & ~tree.settings.umask
     status.owner = tree.user  # Whoever may write to the root may delete any user's empty bucket.
     if await is_plain(tree, path, status):

@@ -19,6 +19,7 @@ from typing import Any
 
 from hdfsd.base import errors
 from hdfsd.base.ports.http import HttpResponse
+from hdfsd.client.new_file import NewFile
 from hdfsd.client.own_names import S3_ATTRIBUTE
 from hdfsd.daemons.web.s3 import checksums, parts
 from hdfsd.daemons.web.s3.asked import Asked
@@ -127,7 +128,7 @@ async def upload_part(asked: Asked) -> HttpResponse:
     if plan.algorithm and sent not in (None, plan.algorithm):
         raise S3Error("InvalidRequest", f"This upload has checksums with {plan.algorithm.upper()}")
     digests = Digests(plan.algorithm or sent)
-    written = await _write(asked.tree, upload, asked.payload.pieces(digests))
+    written = await _write(asked.tree, upload, asked.payload.pieces(digests), asked.tree.new_file())
     await asked.tree.rename(
         written, f"{upload.path}/{parts.name_for(number, digests)}", overwrite=True
     )
@@ -146,7 +147,9 @@ async def upload_part_copy(asked: Asked) -> HttpResponse:
         start, end = int(found[1]), int(found[2]) + 1
     copied_length(end - start)
     async with aclosing(digested(source.pieces(start, end), digests)) as pieces:
-        written = await _write(asked.tree, upload, pieces)
+        written = await _write(
+            asked.tree, upload, pieces, asked.tree.new_file(None, [source.status])
+        )
     await asked.tree.rename(
         written, f"{upload.path}/{parts.name_for(number, digests)}", overwrite=True
     )
@@ -158,12 +161,12 @@ def _unused_path(upload: Upload, stem: str) -> str:
 
 
 async def _write(
-    tree: Tree, upload: Upload, pieces: AsyncIterator[bytes] | None, mode: int | None = None
+    tree: Tree, upload: Upload, pieces: AsyncIterator[bytes] | None, new: NewFile
 ) -> str:
     """Writes a file of an upload under a random name, and returns its path."""
     path = _unused_path(upload, "new.")
     try:
-        writer = await tree.files.create(path, tree.new_file(mode))
+        writer = await tree.files.create(path, new)
     except errors.FileNotFound:
         raise _no_such_upload() from None
     await (writer.complete() if pieces is None else writer.receive(pieces))
@@ -220,7 +223,8 @@ async def _complete(asked: Asked, listed: Sequence[parts.Listed], md5: str) -> R
         checksum = parts.checksum_of(chosen, plan.algorithm, plan.kind, asked.headers)
         record = Record(plan.headers, md5, checksum, upload=upload.upload_id)
         sources = [f"{upload.path}/{name_of(part.status)}" for part in chosen if part.status.length]
-        await _join(tree, upload, sources, whole, record, mode)
+        new = tree.new_file(mode, [part.status for part in chosen])
+        await _join(tree, upload, sources, whole, record, new)
     await tree.set_record(whole, await closed_status(tree, whole), record)
     await publish(target, whole)
     with suppress(errors.HdfsdError):  # What stays behind expires.
@@ -229,13 +233,13 @@ async def _complete(asked: Asked, listed: Sequence[parts.Listed], md5: str) -> R
 
 
 async def _join(
-    tree: Tree, upload: Upload, sources: list[str], whole: str, record: Record, mode: int | None
+    tree: Tree, upload: Upload, sources: list[str], whole: str, record: Record, new: NewFile
 ) -> None:
     """Joins the parts into `whole`, which stays empty until it is complete. The record is stored
     first, because a repeated completion can't compute it once the parts are gone."""
 
     async def create(pieces: AsyncIterator[bytes] | None) -> None:
-        written = await _write(tree, upload, pieces, mode)
+        written = await _write(tree, upload, pieces, new)
         await tree.set_attribute(written, record.encoded())
         await tree.rename(written, whole, overwrite=True)
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterable
 from dataclasses import replace
+from functools import reduce
+from operator import and_
 
 from hdfsd.base.config.settings.client import ClientSettings
 from hdfsd.base.errors import AccessControl, ParentNotDirectory, RemoteFault
@@ -112,21 +114,26 @@ class Tree:
             "checkAccess", client_namenode.CheckAccessRequestProto(path=path, mode=right)
         )
 
-    async def make_directory(self, path: str, mode: int | None = None, *, parents: bool) -> None:
-        """Creates a directory unless it exists. Without `mode`, the umask or a default ACL
-        decides."""
+    async def make_directory(
+        self, path: str, mode: int | None = None, *, parents: bool, umask: int = 0
+    ) -> None:
+        """Creates a directory unless it exists. Without `mode`, a default ACL decides, or else the
+        site's umask together with `umask`."""
         masked, unmasked = self._modes(mode, 0o777)
         request = client_namenode.MkdirsRequestProto(
             src=path,
-            masked=acl.FsPermissionProto(perm=masked),
+            masked=acl.FsPermissionProto(perm=masked & ~umask),
             unmasked=acl.FsPermissionProto(perm=unmasked),
             createParent=parents,
         )
         await self.call("mkdirs", request)
 
-    def new_file(self, mode: int | None = None) -> NewFile:
-        """Describes a file in an existing directory, under a name that must be free."""
-        return NewFile(FLAGS["CREATE"], *self._modes(mode, 0o666), create_parent=False)
+    def new_file(self, mode: int | None = None, sources: Iterable[Status] = ()) -> NewFile:
+        """Describes a file in an existing directory, under a name that must be free. Without
+        `mode`, the group and the others get no right that they lack on any of the files in
+        `sources`, which the new file will copy."""
+        widest = reduce(and_, (one.permission.perm for one in sources), 0o666) | 0o600
+        return NewFile(FLAGS["CREATE"], *self._modes(mode, widest), create_parent=False)
 
     def _modes(self, mode: int | None, widest: int) -> tuple[int, int]:
         return (widest & ~self.settings.umask, widest) if mode is None else (mode, mode)

@@ -60,7 +60,7 @@ async def copy_object(asked: Asked) -> HttpResponse:
     digests = Digests(algorithm_named(named) if named else kept)
     length = copied_length(source.content.length)
     async with aclosing(digested(source.pieces(0, length), digests)) as pieces:
-        modified_ms = await _store(asked, pieces, digests, headers)
+        modified_ms = await _store(asked, pieces, digests, headers, source.status)
     return copy_result("CopyObjectResult", digests, modified_ms)
 
 
@@ -89,7 +89,11 @@ async def closed_status(tree: Tree, path: str) -> Status:
 
 
 async def _store(
-    asked: Asked, pieces: AsyncIterator[bytes], digests: Digests, headers: dict[str, str]
+    asked: Asked,
+    pieces: AsyncIterator[bytes],
+    digests: Digests,
+    headers: dict[str, str],
+    *sources: Status,
 ) -> int:
     """Writes and publishes an object, and returns its time. `pieces` must feed the digests."""
     if asked.key.endswith("/"):
@@ -97,7 +101,7 @@ async def _store(
     tree, target, staging = asked.tree, asked.target, asked.staging
     for _ in range(ATTEMPTS):
         try:
-            new = tree.new_file(first_mode_for(target, await replaced_by(target)))
+            new = tree.new_file(first_mode_for(target, await replaced_by(target)), sources)
         except FileNotFound:  # Another write has just replaced the object.
             continue
         upload = await staging.begin(target)
