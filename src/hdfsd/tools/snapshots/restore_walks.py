@@ -26,7 +26,7 @@ from hdfsd.base.errors import (
 )
 from hdfsd.client.access import Access
 from hdfsd.client.fs.filesystem_types import FileStatus
-from hdfsd.client.own_names import RESTORE_JOB, is_made_by_restores
+from hdfsd.client.own_names import RESTORE_JOB, S3_DIRECTORY, is_made_by_restores
 from hdfsd.tools.copying.file_copy import FileCopier
 from hdfsd.tools.copying.places import Place, status_at
 from hdfsd.tools.copying.rules import Rules
@@ -126,9 +126,21 @@ class _Walk(TreeCopy):
             yield from (self._plan.status_of(source / name) for name in names)
             return
         for one in super()._children(source):
-            stays = is_shared(source, one) and status_at(self._plan.target_of(source / one.name))
-            if not (stays or is_temporary(one.name)):
+            if not (
+                is_temporary(one.name) or (is_shared(source, one) and self._skips(source, one))
+            ):
                 yield one
+
+    def _skips(self, source: Place, shared: FileStatus) -> bool:
+        """Returns whether to leave out a trash or the directory of the S3 keys. Missing keys are
+        reported, because only an administrator knows whether they should work again."""
+        plan = self._plan
+        if status_at(target := plan.target_of(source / shared.name)):
+            return True
+        if revives_keys := shared.name == S3_DIRECTORY and plan.target == plan.history.directory:
+            advice = "restore this path by its name, and then delete the keys that had been deleted"
+            self.tally.add(DIFFERS, target, f"the S3 keys are missing; to use them again, {advice}")
+        return revives_keys
 
     def _finder(self, directory: Entry) -> Lookup:
         """Returns the function that finds the entries of a directory that exists."""

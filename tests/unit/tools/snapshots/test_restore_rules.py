@@ -398,3 +398,17 @@ def test_a_deleted_key_of_the_s3_gateway_stays_deleted(table: Place, words: str)
     build(keys, {"new": b"secret"})
     snapshots(f"restore {words}")
     assert (list(tree_of(keys)), list(tree_of(own))) == (["new"], ["old"])
+
+
+@pytest.mark.parametrize(("words", "code"), [("/data", 1), ("/data --exact", 1), ("/data/*", 0)])
+def test_deleted_keys_of_the_s3_gateway_return_only_by_name(
+    table: Place, words: str, code: int
+) -> None:
+    build(keys := table.parent / ".s3", {"old": b"secret"})
+    give(keys, "s3")
+    take_snapshot("s", table.parent)
+    keys.handle.delete()
+    snapshots(f"restore {words}", code)
+    assert keys.status() is None
+    snapshots("restore /data/.s3")
+    assert list(tree_of(keys)) == ["old"]
