@@ -24,13 +24,15 @@ hadoop_add_profile() { HADOOP_SHELL_PROFILES+=" $1"; }
 command_not_found_handle() {
   [[ $1 == hadoop_* ]] || { echo "$1: command not found" >&2; return 127; }
 }
+_ran() { (( $? != 2 )) || "$BASH" -O extglob -n "$1" 2>/dev/null || exit 2; }
 _hooks() {
   for _name in ${HADOOP_SHELL_PROFILES-}; do
     if [[ $(type -t "_${_name}_hadoop_$1") ]]; then "_${_name}_hadoop_$1" >&2; fi
   done
 }
 """
-"""Stand-ins for the functions of Hadoop that scripts call. Those about class paths do nothing."""
+"""Stand-ins for the functions of Hadoop that scripts call. Those about class paths do nothing.
+`_ran` ends the shell after a script with a syntax error, whose later lines bash has skipped."""
 _FORMER_NAMES = """
 for _name in LOG_DIR LOGFILE NICENESS STOP_TIMEOUT PID_DIR ROOT_LOGGER IDENT_STRING; do
   _former=HADOOP_HDFS_$_name
@@ -109,7 +111,7 @@ def script_variables(conf_dir: str | None, command: str, *, quiet: bool = False)
                 copy.write(plain)
                 copies.append(copy.fileno())
                 source = f"/proc/self/fd/{copy.fileno()}"
-            lines.append(f'printf "%s\\0" {name}; . {source} >&2')
+            lines.append(f'printf "%s\\0" {name}; . {source} >&2; _ran {source}')
         directory = {"HADOOP_CONF_DIR": os.path.abspath(conf_dir)} if conf_dir else {}
         done = subprocess.run(
             ["bash", "-c", "\n".join((*lines, _END)), "hdfsd"],
@@ -123,7 +125,8 @@ def script_variables(conf_dir: str | None, command: str, *, quiet: bool = False)
     begun, ended, listed = os.fsdecode(b"\0" + done.stdout).partition("\0\0")
     if not ended:
         last = begun.rstrip("\0").rpartition("\0")[2]
-        raise ConfigError(f"{last} ended the shell, with exit code {done.returncode}")
+        hint = "; `bash -n` shows whether it has a syntax error" * (done.returncode == 2)
+        raise ConfigError(f"{last} ended the shell, with exit code {done.returncode}{hint}")
     pairs = (line.partition("=") for line in listed.split("\0"))
     # The files that a script includes may have CRLF line ends too.
     return {

@@ -63,6 +63,15 @@ def test_a_failing_script_stops_a_command_only_if_it_has_protections(
     assert "hdfs-env.sh can't be read" in capsys.readouterr().err
 
 
+def test_a_syntax_error_drops_no_protection(tmp_path: Path) -> None:
+    protection = "HDFS_ZKFC_OPTS=-Dzookeeper.client.secure=true\n"
+    (tmp_path / "hdfs-env.sh").write_text(f"fi\n{protection}")
+    with pytest.raises(ConfigError, match=r"hdfs-env\.sh ended the shell.*syntax error"):
+        adopt_protections(str(tmp_path), "zkfc")
+    (tmp_path / "hdfs-env.sh").write_text(f"{protection}(exit 2)\n")
+    assert "HDFS_ZKFC_OPTS" in script_variables(str(tmp_path), "zkfc")
+
+
 def test_root_runs_no_script_of_another_user(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
