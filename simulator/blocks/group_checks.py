@@ -12,6 +12,7 @@ from __future__ import annotations
 import posixpath
 from collections import Counter
 from collections.abc import Collection
+from weakref import WeakKeyDictionary
 
 from hdfsd.base.ids import BlockId
 from hdfsd.datanode.replicas.layout import FINALIZED, meta_name, parse_block_name
@@ -48,6 +49,8 @@ class GroupChecker(BlockChecker):
         """The file of each group and its offset there, by the group's id. Writers add them."""
         self.counts: Counter[str] = Counter()
         self._encoded: dict[tuple[int, int], list[bytes]] = {}
+        self._heard = WeakKeyDictionary[NameNodeState, set[tuple[BlockId, str]]]()
+        """The units, with their DataNodes, that each active NameNode has counted at some time."""
 
     # --- the disks ---
 
@@ -151,6 +154,17 @@ class GroupChecker(BlockChecker):
         ):
             self._report("P5", f"{node} deleted the last good copy of {self._name(blocks, row)}")
 
+    def check(self) -> None:
+        if (state := self._cluster.active_state()) is not None:
+            blocks = state.blocks.blocks
+            self._heard.setdefault(state, set()).update(
+                (blocks.block_id(unit), storage.node.host)
+                for group in blocks.rows()
+                for unit in blocks.unit_rows(group)
+                for storage in blocks.good_holders(unit)
+            )
+        super().check()
+
     def _check_gone(self, node: str, state: NameNodeState) -> None:
         blocks, nodes = state.blocks.blocks, state.blocks.datanodes.live()
         gone = {one.host: one.admin_state for one in nodes if one.admin_state in GONE}
@@ -161,7 +175,7 @@ class GroupChecker(BlockChecker):
             if holders != {node} or not blocks.is_complete(row):
                 continue
             # A unit whose report has never arrived counts as lost already, and is being rebuilt.
-            is_known = any(storage.node.host == node for storage in blocks.good_holders(row))
+            is_known = (unit_id, node) in self._heard[state]
             if is_known and not returns and not any(one == unit_id for one, _ in self._counted_s):
                 self._report("P5", f"{node} has left, but only it has {self._name(blocks, row)}")
             elif group_id(unit_id) not in damaged and not self._is_readable(
