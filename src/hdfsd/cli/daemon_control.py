@@ -57,12 +57,13 @@ def control(options: ShellOptions) -> int:
 
 def _environment(options: ShellOptions) -> dict[str, str]:
     """Returns the daemon's environment, with the defaults of Hadoop's scripts."""
-    command = options.rest[0]
-    variables = script_variables(options.directory or os.environ.get("HADOOP_CONF_DIR"), command)
+    command, starts = options.rest[0], options.daemon_mode == "start"
+    conf_dir = options.directory or os.environ.get("HADOOP_CONF_DIR")
+    variables = script_variables(conf_dir, command, checks_syntax=starts)
     whole = {name: value for name, value in variables.items() if name.startswith("HADOOP_")}
     others = {name: value for name, value in variables.items() if name not in whole}
     found = os.environ | whole
-    if options.daemon_mode == "start":
+    if starts:
         found |= added_protections(others, command)
     defaults = {
         "HADOOP_IDENT_STRING": system_user(),

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import codecs
 import os
+import re
 import shlex
 import sys
 from collections.abc import Iterator, Mapping
@@ -24,15 +25,13 @@ hadoop_add_profile() { HADOOP_SHELL_PROFILES+=" $1"; }
 command_not_found_handle() {
   [[ $1 == hadoop_* ]] || { echo "$1: command not found" >&2; return 127; }
 }
-_ran() { (( $? != 2 )) || "$BASH" -O extglob -n "$1" 2>/dev/null || exit 2; }
 _hooks() {
   for _name in ${HADOOP_SHELL_PROFILES-}; do
     if [[ $(type -t "_${_name}_hadoop_$1") ]]; then "_${_name}_hadoop_$1" >&2; fi
   done
 }
 """
-"""Stand-ins for the functions of Hadoop that scripts call. Those about class paths do nothing.
-`_ran` ends the shell after a script with a syntax error, whose later lines bash has skipped."""
+"""Stand-ins for the functions of Hadoop that scripts call. Those about class paths do nothing."""
 _FORMER_NAMES = """
 for _name in LOG_DIR LOGFILE NICENESS STOP_TIMEOUT PID_DIR ROOT_LOGGER IDENT_STRING; do
   _former=HADOOP_HDFS_$_name
@@ -46,6 +45,14 @@ _NEEDED = (
 )
 """The beginnings of the properties for TLS, Kerberos and JAAS, without which no daemon may run."""
 _END = 'export "${!HADOOP_@}" "${!HDFS_@}" _name; printf "\\0"; exec /usr/bin/env -0'
+_SYNTAX_ERROR = re.compile(
+    r"(?m)^.*: line \d+: (syntax error(:| near) unexpected|unexpected EOF).*"
+)
+"""Bash's message is the only sure sign of a syntax error in a file that a script includes."""
+
+
+class BrokenScript(ConfigError):
+    """A script has a syntax error, so bash has skipped its later lines."""
 
 
 def _steps(conf_dir: str | None, command: str) -> Iterator[Path | str]:
@@ -73,10 +80,12 @@ def _steps(conf_dir: str | None, command: str) -> Iterator[Path | str]:
     yield "_hooks finalize"
 
 
-def script_variables(conf_dir: str | None, command: str, *, quiet: bool = False) -> dict[str, str]:
+def script_variables(
+    conf_dir: str | None, command: str, *, quiet: bool = False, checks_syntax: bool = True
+) -> dict[str, str]:
     """Returns Hadoop's and Java's variables after the scripts of a command, or nothing if there is
-    no script. Raises ConfigError if root would run another user's script or a script ends the
-    shell, and OSError if bash can't be run."""
+    no script. Raises BrokenScript for a syntax error, ConfigError if root would run another user's
+    script or a script ends the shell, and OSError if bash can't be run."""
     steps = list(_steps(conf_dir, command))
     scripts = [step for step in steps if isinstance(step, Path)]
     if not scripts:
@@ -111,22 +120,29 @@ def script_variables(conf_dir: str | None, command: str, *, quiet: bool = False)
                 copy.write(plain)
                 copies.append(copy.fileno())
                 source = f"/proc/self/fd/{copy.fileno()}"
-            lines.append(f'printf "%s\\0" {name}; . {source} >&2; _ran {source}')
+            lines.append(f'printf "%s\\0" {name}; . {source} >&2')
         directory = {"HADOOP_CONF_DIR": os.path.abspath(conf_dir)} if conf_dir else {}
+        # A pipe would stay open as long as any process that a script has left in the background.
+        errors = stack.enter_context(open(create_memory_file("errors"), "r+b", buffering=0))
         done = subprocess.run(
             ["bash", "-c", "\n".join((*lines, _END)), "hdfsd"],
-            env=os.environ | directory,
+            env=os.environ | directory | {"LANGUAGE": "C"},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
-            stderr=subprocess.DEVNULL if quiet else None,
+            stderr=errors,
             pass_fds=copies,
             check=False,
         )
+        errors.seek(0)
+        said = errors.read().decode(errors="replace")
+    if checks_syntax and (found := _SYNTAX_ERROR.search(said)):
+        raise BrokenScript(found[0])
+    if not quiet:
+        sys.stderr.write(said)
     begun, ended, listed = os.fsdecode(b"\0" + done.stdout).partition("\0\0")
     if not ended:
         last = begun.rstrip("\0").rpartition("\0")[2]
-        hint = "; `bash -n` shows whether it has a syntax error" * (done.returncode == 2)
-        raise ConfigError(f"{last} ended the shell, with exit code {done.returncode}{hint}")
+        raise ConfigError(f"{last} ended the shell, with exit code {done.returncode}")
     pairs = (line.partition("=") for line in listed.split("\0"))
     # The files that a script includes may have CRLF line ends too.
     return {
@@ -153,10 +169,13 @@ def added_protections(variables: Mapping[str, str], command: str) -> dict[str, s
 
 def adopt_protections(conf_dir: str | None, command: str) -> None:
     """Gives a command in the foreground the protections of the scripts. A script may fail on a
-    machine without Java, so this raises ConfigError only if one of them mentions a protection."""
+    machine without Java, so this raises ConfigError only for a syntax error, or if one of them
+    mentions a protection."""
     try:
         variables = script_variables(conf_dir, command, quiet=True)
         os.environ.update(added_protections(variables, command))
+    except BrokenScript:
+        raise
     except (ConfigError, OSError) as error:
         scripts = (step for step in _steps(conf_dir, command) if isinstance(step, Path))
         for script in filter(_mentions_protection, scripts):

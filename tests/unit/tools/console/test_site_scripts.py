@@ -63,13 +63,22 @@ def test_a_failing_script_stops_a_command_only_if_it_has_protections(
     assert "hdfs-env.sh can't be read" in capsys.readouterr().err
 
 
-def test_a_syntax_error_drops_no_protection(tmp_path: Path) -> None:
-    protection = "HDFS_ZKFC_OPTS=-Dzookeeper.client.secure=true\n"
-    (tmp_path / "hdfs-env.sh").write_text(f"fi\n{protection}")
-    with pytest.raises(ConfigError, match=r"hdfs-env\.sh ended the shell.*syntax error"):
+@pytest.mark.parametrize("slip", ["fi", "if true; then", 'A="b'])
+@pytest.mark.parametrize("name", ["hdfs-env.sh", "included.sh"])
+def test_a_syntax_error_drops_no_protection(tmp_path: Path, name: str, slip: str) -> None:
+    (tmp_path / "hdfs-env.sh").write_text(f". {tmp_path}/included.sh\ntrue\n")
+    (tmp_path / name).write_text(f"{slip}\nHDFS_ZKFC_OPTS=-Dzookeeper.client.secure=true\n")
+    with pytest.raises(ConfigError, match=rf"{name}: line \d+: .*unexpected"):
         adopt_protections(str(tmp_path), "zkfc")
-    (tmp_path / "hdfs-env.sh").write_text(f"{protection}(exit 2)\n")
-    assert "HDFS_ZKFC_OPTS" in script_variables(str(tmp_path), "zkfc")
+
+
+def test_a_syntax_error_prevents_no_stop(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (tmp_path / "hadoop-env.sh").write_text(f"HADOOP_PID_DIR={tmp_path}\nfi\n")
+    assert main(["--config", str(tmp_path), "--daemon", "stop", "zkfc"]) == 0
+    assert "syntax error" in capsys.readouterr().err
+    assert main(["--config", str(tmp_path), "--daemon", "start", "zkfc"]) == 1
 
 
 def test_root_runs_no_script_of_another_user(
