@@ -255,7 +255,14 @@ def test_only_plain_directories_go_with_their_last_object(
 ) -> None:
     names = ("acl", "closed", "cold", "inherited/x", "marker", "plain/x", "quota")
     cluster.user("alice").fs.mkdir(f"/{bucket}/inherited")
-    run(cluster, "dfs", "-setfacl", "-m", "default:user:bob:r-x", f"/{bucket}/inherited")
+    run(
+        cluster,
+        "dfs",
+        "-setfacl",
+        "-m",
+        "default:user:bob:r-x,default:other::---",
+        f"/{bucket}/inherited",
+    )
     s3.put_object(Bucket=bucket, Key="marker/")
     for name in names:
         s3.put_object(Bucket=bucket, Key=f"{name}/key", Body=b"x")
@@ -384,12 +391,13 @@ def test_a_new_bucket_is_private_unless_the_root_has_a_default_acl(cluster: Clus
         closing(s3_client(cluster.user("bob").env)) as bob,
     ):
         owner.create_bucket(Bucket="closed")
-        run(cluster, "dfs", "-setfacl", "-m", "default:user:bob:r-x", "/")
+        run(cluster, "dfs", "-setfacl", "-m", "default:user:bob:r-x,default:other::---", "/")
         owner.create_bucket(Bucket="shared")
         run(cluster, "dfs", "-setfacl", "-k", "/")
         for name in ("closed", "shared"):
             owner.put_object(Bucket=name, Key="key", Body=b"x")
-        assert content_of(bob, "shared", "key") == b"x"
+        owner.copy_object(Bucket="shared", Key="copy", CopySource="shared/key")
+        assert content_of(bob, "shared", "key") == content_of(bob, "shared", "copy") == b"x"
         with refused("AccessDenied"):
             bob.get_object(Bucket="closed", Key="key")
         owner.delete_object(Bucket="closed", Key="key")
@@ -397,12 +405,20 @@ def test_a_new_bucket_is_private_unless_the_root_has_a_default_acl(cluster: Clus
         owner.delete_bucket(Bucket="closed")
 
 
-@pytest.mark.parametrize(("mode", "of_copy"), [(0o600, 0o600), (0o440, 0o640), (0o777, 0o644)])
+@pytest.mark.parametrize(
+    ("change", "of_copy"),
+    [
+        ("-chmod 600", 0o600),
+        ("-chmod 440", 0o640),
+        ("-chmod 777", 0o644),
+        ("-setfacl -m user:bob:---", 0o600),
+    ],
+)
 def test_a_copy_is_no_more_open_than_its_source(
-    cluster: Cluster, s3: Any, bucket: str, mode: int, of_copy: int
+    cluster: Cluster, s3: Any, bucket: str, change: str, of_copy: int
 ) -> None:
     s3.put_object(**(source := {"Bucket": bucket, "Key": "source"}), Body=LARGE)
-    cluster.fs.chmod(f"/{bucket}/source", mode)
+    run(cluster, "dfs", *change.split(), f"/{bucket}/source")
     s3.copy_object(Bucket=bucket, Key="whole", CopySource=source)
     s3.copy(source, bucket, "in-parts")
     assert s3.head_object(Bucket=bucket, Key="in-parts")["ETag"].endswith('-2"')

@@ -81,7 +81,7 @@ async def delete_bucket(asked: Asked) -> HttpResponse:
     if await _page(asked, "", 1, delimiter="") != ([], False):
         raise S3Error("BucketNotEmpty", "The bucket that you tried to delete is not empty")
     await tree.require(asked.root or "/", "WRITE")
-    # `is_plain` must ignore the mode here, because new buckets are private.
+    # Neither the mode of a new bucket nor the one that the caller has given it prevents deletion.
     is_usual = status.owner == tree.user or status.permission.perm == 0o700
     if is_usual and not status.flags & status.HAS_ACL:
         status.permission.perm = 0o777 & ~tree.settings.umask

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
 from functools import reduce
 from operator import and_
@@ -117,8 +117,8 @@ class Tree:
     async def make_directory(
         self, path: str, mode: int | None = None, *, parents: bool, umask: int = 0
     ) -> None:
-        """Creates a directory unless it exists. Without `mode`, a default ACL decides, or else the
-        site's umask together with `umask`."""
+        """Creates a directory unless it exists. Without `mode`, the site's umask or a default ACL
+        decides. `umask` removes further rights, except where a default ACL applies."""
         masked, unmasked = self._modes(mode, 0o777)
         request = client_namenode.MkdirsRequestProto(
             src=path,
@@ -128,12 +128,15 @@ class Tree:
         )
         await self.call("mkdirs", request)
 
-    def new_file(self, mode: int | None = None, sources: Iterable[Status] = ()) -> NewFile:
+    def new_file(self, mode: int | None = None, sources: Sequence[Status] = ()) -> NewFile:
         """Describes a file in an existing directory, under a name that must be free. Without
-        `mode`, the group and the others get no right that they lack on any of the files in
-        `sources`, which the new file will copy."""
+        `mode`, its mode is no wider than that of any file in `sources`, which it will copy. The
+        copy of a file with an ACL is private, unless it inherits a default ACL."""
         widest = reduce(and_, (one.permission.perm for one in sources), 0o666) | 0o600
-        return NewFile(FLAGS["CREATE"], *self._modes(mode, widest), create_parent=False)
+        masked, unmasked = self._modes(mode, widest)
+        if mode is None and any(one.flags & Status.HAS_ACL for one in sources):
+            masked &= 0o600
+        return NewFile(FLAGS["CREATE"], masked, unmasked, create_parent=False)
 
     def _modes(self, mode: int | None, widest: int) -> tuple[int, int]:
         return (widest & ~self.settings.umask, widest) if mode is None else (mode, mode)
