@@ -79,7 +79,8 @@ class LostAndFound:
 
     def _free_name(self, usual: str) -> str:
         """Returns the usual name, with a number if it is taken. An earlier copy can't be trusted,
-        because it may be incomplete or stem from another file, and `-delete` follows."""
+        because it may be incomplete or stem from another file, and fsck may delete the original
+        next."""
         names = chain([usual], (f"{usual}.{number}" for number in count(1)))
         return next(name for name in names if self._status(name) is None)
 

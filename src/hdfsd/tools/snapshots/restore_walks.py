@@ -132,15 +132,14 @@ class _Walk(TreeCopy):
                 yield one
 
     def _skips(self, source: Place, shared: FileStatus) -> bool:
-        """Returns whether to leave out a trash or the directory of the S3 keys. Missing keys are
-        reported, because only an administrator knows whether they should work again."""
-        plan = self._plan
-        if status_at(target := plan.target_of(source / shared.name)):
+        """Returns whether to leave out a shared entry. A trash is restored if it is missing. The S3
+        keys never are, because only an administrator knows whether they should work again."""
+        if status_at(target := self._plan.target_of(source / shared.name)):
             return True
-        if revives_keys := shared.name == S3_DIRECTORY and plan.target == plan.history.directory:
-            advice = "restore this path by its name, and then delete the keys that had been deleted"
-            self.tally.add(DIFFERS, target, f"the S3 keys are missing; to use them again, {advice}")
-        return revives_keys
+        if has_keys := shared.name == S3_DIRECTORY:
+            advice = "a restore of this very path brings them back, also those deleted since"
+            self.tally.add(DIFFERS, target, f"the S3 keys are left out; {advice}")
+        return has_keys
 
     def _finder(self, directory: Entry) -> Lookup:
         """Returns the function that finds the entries of a directory that exists."""

@@ -410,5 +410,7 @@ def test_deleted_keys_of_the_s3_gateway_return_only_by_name(
     keys.handle.delete()
     snapshots(f"restore {words}", code)
     assert keys.status() is None
+    assert "DIFFERS" in snapshots("restore /data --to /copy", 1)
+    assert keys.at("/copy/.s3").status() is None
     snapshots("restore /data/.s3")
     assert list(tree_of(keys)) == ["old"]
