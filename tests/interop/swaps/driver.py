@@ -76,7 +76,11 @@ class Operator:
             stack.enter_context(self._cluster)
             for count, step in enumerate(self._plan.steps, 1):
                 report(str(step))
-                self._take(step, self._plan.steps[:count], report)
+                try:
+                    self._take(step, self._plan.steps[:count], report)
+                except Fault as fault:
+                    fault.add_note(f"in step {count} ({step}) with {self._running}")
+                    raise
                 self._state = self._state.after(step)
 
     def _take(self, step: Step, done: list[Step], report: Callable[[str], None]) -> None:
@@ -87,7 +91,6 @@ class Operator:
             is_tested = self._releases.get(code, code) == self._releases.get(TODAY, TODAY)
             reason = "" if is_tested else excuse_for(fault, code, done)
             if not reason:
-                fault.add_note(f"in step {len(done)} ({step}) with {self._running}")
                 raise
             report(f"# {fault}, and is replaced: {reason}")
             self.excused.append(reason)

@@ -251,3 +251,5 @@ class Plan:
         self._start(other_than(first))
         self._start(DATANODE, "", *(["-rollback"] if self._codes[DATANODE] == HADOOP else []))
         self._add("activate", first)
+        if code == HADOOP:  # Until this roll, its seen_txid names a discarded transaction.
+            self._add("roll")
