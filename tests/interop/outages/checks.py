@@ -16,6 +16,7 @@ def assert_no_call_fails(site: InitSite, cause: Cause, clients: Sequence[str]) -
     for seen in filter(None, (result.fault, result.repair)):
         assert [seen.failed_calls(client) for client in clients] == [0] * len(clients), logs
     if cause.disks:
-        rows = [row for own in result.fault.rows.values() for row in own.values()]
-        assert all(row.is_over for row in rows), f"a call has waited for the repair{logs}"
+        rows = result.fault.rows
+        is_over = all(row.is_over for own in rows.values() for row in own.values())
+        assert is_over, f"a call has waited for the repair: {rows}{logs}"
     return len(result.fault.takeovers_s)
