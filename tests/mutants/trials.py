@@ -61,6 +61,7 @@ def in_fork(copy: Path, output: Path, work: Callable[[], int]) -> int:
 def run_clean(files: list[str], modules: list[str]) -> int:
     """Stores the lines that each test reaches in `.coverage`, and its CPU time in `costs.json`."""
     measurement = coverage.Coverage(".coverage", include=modules, config_file=False)
+    measurement.set_option("run:core", "ctrace")  # The default core has no contexts.
     costs: dict[str, float] = {}
 
     class Recorder:
