@@ -20,6 +20,7 @@ from pathlib import Path
 
 import pytest
 
+from hdfsd.client.own_names import is_upload
 from hdfsd.testing import Cluster
 from tests.chaos.modelled_files import AREAS, BLOCK_BYTES, STRIPED, TOP, ModelledFiles
 from tests.chaos.operator_tasks import GOAL_S, KEY, ZONE, Operator
@@ -96,7 +97,9 @@ def check_a_backup(operator: Operator, files: ModelledFiles) -> int:
     first_step = len(files.history) - 1
     backup = operator.back_up()
     last_step = len(files.history) - 1
-    lengths = operator.lengths_in(backup)
+    # A replacement that was under way has left its hidden file, which the model does not know.
+    listed = operator.lengths_in(backup).items()
+    lengths = {path: length for path, length in listed if not is_upload(Path(path).name)}
     # A step that has begun is in the history only after its end.
     operator.until("the client's next step", lambda: len(files.history) > last_step + 1)
     assert files.has_had(lengths, range(first_step, last_step + 1)), (backup, lengths)
