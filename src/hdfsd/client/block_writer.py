@@ -477,6 +477,10 @@ class BlockWriter(PipelineWriter):
             if len(bad) == len(nodes):
                 # This machine or its network is the more likely cause, so no DataNode is excluded.
                 bad = []
+            elif not bad and len(nodes) > 1:
+                # The first DataNode would have reported a later one, so it is stuck itself. One
+                # whose disk hangs still answers a probe.
+                bad = [0]
         for index in reversed(bad):
             self._avoid(nodes[index])
             self._targets = self._targets.without(index)

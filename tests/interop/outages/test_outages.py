@@ -11,8 +11,8 @@ import pytest
 from tests.interop.outages.applications import JAVA, OURS
 from tests.interop.outages.causes import CAUSES, DISK_CAUSES
 from tests.interop.outages.checks import assert_no_call_fails
-from tests.interop.outages.init_site import ALL_DISKS, InitSite
-from tests.support.real.commands import output_of
+from tests.interop.outages.init_site import ALL_DISKS, FIRST_DISK, PATIENCE_S, SECOND_DISK, InitSite
+from tests.support.real.commands import HDFSD, output_of
 
 pytestmark = [
     pytest.mark.interop,
@@ -65,3 +65,31 @@ def site_with_disks(
 @pytest.mark.parametrize("name", DISK_CAUSES)
 def test_applications_go_on_while_a_disk_hangs(site_with_disks: InitSite, name: str) -> None:
     assert_no_call_fails(site_with_disks, CAUSES[name], (JAVA, OURS))
+
+
+@pytest.mark.soak
+def test_a_pipeline_of_two_leaves_its_first_datanode_if_that_hangs(
+    site_with_disks: InitSite,
+) -> None:
+    site, half = site_with_disks, b"x" * (4 << 20)
+    site.until_whole()
+    disks = [site.disks["m3", name] for name in (FIRST_DISK, SECOND_DISK)]
+
+    def has_begun() -> bool:
+        blocks = (block for disk in disks for block in disk.path.rglob("rbw/blk_*"))
+        return any(block.stat().st_size > len(half) // 4 for block in blocks)
+
+    # A writer's own machine comes first in the pipeline.
+    command = [*HDFSD, "dfs", "-Ddfs.replication=2", "-put", "-", "/two"]
+    with site.machines.spawn("put", "m3", command, env=site.environment, stdin=True) as put:
+        put.stdin.write(half)
+        put.wait_for("a replica on m3", has_begun, PATIENCE_S)
+        try:
+            for disk in disks:
+                disk.freeze()
+            put.stdin.write(half)
+            put.stdin.close()
+            assert put.wait(PATIENCE_S) == 0, put.end_of_log()
+        finally:
+            site.machines.thaw_disks()
+    assert output_of(site.run("dfs", "-cat", "/two")) == 2 * half.decode()

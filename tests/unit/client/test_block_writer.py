@@ -61,11 +61,12 @@ def datanode(uuid: str) -> hdfs.DatanodeInfoProto:
 
 
 def pipeline_of_new_block(
-    monkeypatch, order: str, failed_before: str, *, cut: str = "", dead: str = ""
+    monkeypatch, order: str, failed_before: str, *, cut: str = "", dead: str = "", stuck: str = ""
 ) -> str:
-    """Returns the DataNodes that get a new block. Those in `cut` reach only the client, and those
-    in `dead` reach nobody. Like hdfsd's NameNode, this one uses excluded DataNodes to get two. It
-    picks them in a fixed `order`, so that the writer can't succeed by luck."""
+    """Returns the DataNodes that get a new block. Those in `cut` reach only the client, those
+    in `dead` reach nobody, and those in `stuck` answer only probes. Like hdfsd's NameNode, this one
+    uses excluded DataNodes to get two. It picks them in a fixed `order`, so that the writer can't
+    succeed by luck."""
     pipelines = []
 
     def namenode(method: str, request: Any) -> Message:
@@ -86,6 +87,8 @@ def pipeline_of_new_block(
         for index, uuid in enumerate(pipelines[-1]):
             if uuid in dead:
                 raise PipelineFailed(index, "the DataNode is dead")
+            if uuid in stuck:
+                raise PipelineFailed(index or None, "no answer in time")
             if uuid in cut:
                 raise PipelineFailed(max(1, index), "the link is cut")
 
@@ -108,3 +111,8 @@ def test_a_new_block_gets_around_a_datanode_with_a_cut_link(monkeypatch, failed_
 def test_a_datanode_that_reports_dead_neighbours_stays_in_use(monkeypatch, failed_before) -> None:
     for order in map("".join, permutations("abcd")):
         assert pipeline_of_new_block(monkeypatch, order, failed_before, dead="cd") == "ab"
+
+
+def test_a_time_out_is_blamed_on_the_first_datanode_if_all_answer_probes(monkeypatch) -> None:
+    for order in map("".join, permutations("abc")):
+        assert pipeline_of_new_block(monkeypatch, order, "", stuck="c") == "ab"
