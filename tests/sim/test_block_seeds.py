@@ -74,7 +74,12 @@ PLANTED: list[tuple[Plant, tuple[str, ...], int, str]] = [
         39,
         "still leaving",
     ),
-    (bugs.accept_late_calls_of_a_datanode, ("late report",), 0, "counts as good|P5 at|P8 at|P22"),
+    (
+        bugs.accept_late_calls_of_a_datanode,
+        ("late report",),
+        0,
+        "counts as good|P5 at|P8 at|P22|P12.*should have",
+    ),
     (bugs.keep_hadoops_list_of_replicas, ("hadoop in between",), 0, "Hadoop would believe"),
     (bugs.sync_no_names_at_hsync, POWER, 5, LOST),
     (bugs.sync_no_parent_directories, POWER, 3, LOST),
