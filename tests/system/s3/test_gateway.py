@@ -255,14 +255,7 @@ def test_only_plain_directories_go_with_their_last_object(
 ) -> None:
     names = ("acl", "closed", "cold", "inherited/x", "marker", "plain/x", "quota")
     cluster.user("alice").fs.mkdir(f"/{bucket}/inherited")
-    run(
-        cluster,
-        "dfs",
-        "-setfacl",
-        "-m",
-        "default:user:bob:r-x,default:other::---",
-        f"/{bucket}/inherited",
-    )
+    run(cluster, "dfs", "-setfacl", "-m", "default:user:bob:r-x", f"/{bucket}/inherited")
     s3.put_object(Bucket=bucket, Key="marker/")
     for name in names:
         s3.put_object(Bucket=bucket, Key=f"{name}/key", Body=b"x")
