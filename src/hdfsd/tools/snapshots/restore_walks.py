@@ -126,17 +126,17 @@ class _Walk(TreeCopy):
             yield from (self._plan.status_of(source / name) for name in names)
             return
         for one in super()._children(source):
-            if not (
-                is_temporary(one.name) or (is_shared(source, one) and self._skips(source, one))
-            ):
+            if not self._skips(source, one):
                 yield one
 
-    def _skips(self, source: Place, shared: FileStatus) -> bool:
-        """Returns whether to leave out a shared entry. A trash is restored if it is missing. The S3
-        keys never are, because only an administrator knows whether they should work again."""
-        if status_at(target := self._plan.target_of(source / shared.name)):
+    def _skips(self, source: Place, entry: FileStatus) -> bool:
+        """Returns whether to leave an entry out. A trash is restored if it is missing. The S3 keys
+        are only reported, because an administrator must decide whether they should work again."""
+        if not is_shared(source, entry):
+            return is_temporary(entry.name)
+        if status_at(target := self._plan.target_of(source / entry.name)):
             return True
-        if has_keys := shared.name == S3_DIRECTORY:
+        if has_keys := entry.name == S3_DIRECTORY:
             advice = "a restore of this very path brings them back, also those deleted since"
             self.tally.add(DIFFERS, target, f"the S3 keys are left out; {advice}")
         return has_keys
