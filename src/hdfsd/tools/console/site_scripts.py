@@ -46,7 +46,7 @@ _NEEDED = (
 """The beginnings of the properties for TLS, Kerberos and JAAS, without which no daemon may run."""
 _END = 'export "${!HADOOP_@}" "${!HDFS_@}" _name; printf "\\0"; exec /usr/bin/env -0'
 _SYNTAX_ERROR = re.compile(
-    r"(?m)^.*: line \d+: (syntax error(:| near) unexpected|unexpected EOF).*"
+    r"(?m)^.*: line \d+: (syntax error(:| near)|unexpected |(syntax error in )?conditional ).*"
 )
 """Bash's message is the only sure sign of a syntax error in a file that a script includes."""
 
