@@ -13,6 +13,7 @@ from hdfsd.namenode.namespace.state import batch_freeing, removal
 from hdfsd.namenode.namespace.state.tables.inode import NO_ROW
 from hdfsd.namenode.state.state import NameNodeState
 from tests.campaigns import run
+from tests.campaigns.calls import seeds
 from tests.sim.bug_search import FindBug
 
 pytestmark = pytest.mark.sim
@@ -25,7 +26,7 @@ def test_seeds_hold() -> None:
 
 
 def test_a_snapshot_may_share_a_truncating_file_of_a_deleted_directory() -> None:
-    run.run_seed("calls", 973374026)
+    seeds.run_seed(973374026, drill_share=0)
 
 
 def _result_of(seed: int) -> Any:

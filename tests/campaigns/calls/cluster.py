@@ -34,7 +34,7 @@ class Cluster:
         self.site, self.dice, self._settings = site, dice, settings
         self.datanodes = DataNodes(dice)
         self.oddness = dice.pick((0.0, 0.02, 0.1, 0.3))
-        self._users = dice.pick((("hdfs",), ("hdfs", "ann"), ("hdfs", "hdfs", "ann", "bob")))
+        self.users = dice.pick((("hdfs",), ("hdfs", "ann"), ("hdfs", "hdfs", "ann", "bob")))
         self._turn_chance = dice.pick((0.1, 0.5, 0.8))
         self.plain = NameNode(site, _plain(settings), image, dice.fork("plain"), extension=False)
         self.datanodes.join(self.plain)
@@ -94,7 +94,7 @@ class Cluster:
         return reply
 
     def user(self) -> str:
-        return self.dice.pick(self._users)
+        return self.dice.pick(self.users)
 
     async def retry(self, before: Callable[[Cluster], Awaitable[None]] | None) -> None:
         """Repeats the last call, perhaps after another event."""

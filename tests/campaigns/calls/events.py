@@ -77,11 +77,11 @@ def draw_events(dice: SimDice) -> list[Event]:
     if dice.chance(2 / 3):
         methods = _METHODS
         events |= _features()
-    events |= {_any_call(name): _FREQUENT.get(name, 1) for name in methods}
+    events |= {any_call(name): _FREQUENT.get(name, 1) for name in methods}
     return [event for event, weight in some_kinds(events, dice).items() for _ in range(weight)]
 
 
-def _any_call(method: str) -> Event:
+def any_call(method: str) -> Callable[[Cluster], Awaitable[object]]:
     is_change = METHODS[method].facts.category is Category.WRITE
     return partial(Cluster.call_aside if is_change else _read, method=method)
 
@@ -191,7 +191,7 @@ async def _send_odd_requests(cluster: Cluster) -> None:
     """Makes several calls of any methods, most of which have a value that is refused."""
     usual, cluster.oddness = cluster.oddness, 0.4
     for _ in range(25):
-        await _any_call(cluster.dice.pick(_METHODS))(cluster)
+        await any_call(cluster.dice.pick(_METHODS))(cluster)
     cluster.oddness = usual
 
 

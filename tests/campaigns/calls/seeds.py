@@ -9,6 +9,7 @@ rules for single rows must agree. No exception may escape, and no block may be l
 from __future__ import annotations
 
 import inspect
+from contextlib import nullcontext
 from pathlib import Path
 from unittest.mock import patch
 
@@ -25,6 +26,7 @@ from hdfsd.protocol.rpc import call
 from hdfsd.protocol.wire.messages import acl
 from simulator.ports.randomness import SimDice
 from simulator.ports.world import SimWorld
+from tests.campaigns.calls import drills
 from tests.campaigns.calls.cluster import Cluster
 from tests.campaigns.calls.events import delete_counted_trees, draw_events
 from tests.campaigns.calls.foreign_edits import begin_a_history
@@ -76,21 +78,27 @@ _RARE_KEYS = {
     "dfs.storage.policy.enabled": ("false",),
     "dfs.storage.policy.satisfier.mode": ("none",),
 }
+_DRILL_KEYS = {
+    "dfs.namenode.list.cache.directives.num.responses": "1",
+    "dfs.storage.policy.satisfier.max.outstanding.paths": "1",
+    "dfs.batched.ls.limit": "3",
+}
 
 
-def run_seed(seed: int) -> None:
-    SimWorld(f"calls {seed}").run(_play(SimDice(f"calls {seed}")))
+def run_seed(seed: int, drill_share: float = 0.6) -> None:
+    dice = SimDice(f"calls {seed}")
+    SimWorld(f"calls {seed}").run(_play(dice, has_drills=dice.fork("drills").chance(drill_share)))
 
 
-def _draw_settings(dice: SimDice) -> NameNodeSettings:
-    keys = KEYS | HA_KEYS | _KEYS
+def _draw_settings(dice: SimDice, *, has_drills: bool) -> NameNodeSettings:
+    keys = KEYS | HA_KEYS | _KEYS | (_DRILL_KEYS if has_drills else {})
     for choices, share in ((_OTHER_KEYS, 0.35), (_RARE_KEYS, 0.07)):
         keys |= {key: dice.pick(values) for key, values in choices.items() if dice.chance(share)}
     return NameNodeSettings.from_configuration(Configuration.parse([], keys), lambda host: True)
 
 
-async def _play(dice: SimDice) -> None:
-    settings, events = _draw_settings(dice), draw_events(dice)
+async def _play(dice: SimDice, *, has_drills: bool) -> None:
+    settings, events = _draw_settings(dice, has_drills=has_drills), draw_events(dice)
     image = b"".join(save(new_namespace(settings, "hdfs", 0), ImageHeader(77, TxId(0))))
     if dice.chance(0.15):
         image = (_GOLDEN / dice.pick(_HADOOPS_IMAGES)).read_bytes()
@@ -103,9 +111,12 @@ async def _play(dice: SimDice) -> None:
         patch.object(call.log, "error", lambda *_, exc_info: site.failures.append(exc_info)),
         guarded_views(),
         patch.object(stored_names, "NAMES_MAX", dice.pick((3, *[stored_names.NAMES_MAX] * 12))),
+        drills.small_caches() if has_drills else nullcontext(),
     ):
         cluster = Cluster(site, settings, image, dice)
         await cluster.active.activate()
+        if has_drills:
+            await drills.count_without_policies(cluster)
         await _set_up(cluster)
         for _ in range(EVENTS):
             site.clock.ms += 1
@@ -115,6 +126,8 @@ async def _play(dice: SimDice) -> None:
             if dice.chance(0.1):
                 cluster.check()
         await delete_counted_trees(cluster)
+        if has_drills:
+            await drills.drill(cluster)
         begin_a_history(cluster)
         await cluster.finish()
 

@@ -29,6 +29,8 @@ class Cluster:
         self.site = site = draw_site(dice)
         self.clock, self.works, self.journal = ManualClock(1_000_000), Works(dice), FrameLog()
         self.has_faults = True
+        self.undoes_finalizing = dice.fork("finalizing").chance(0.4)
+        """Whether a power cut may hit a DataNode right after the end of a block."""
         self.damaged: set[BlockId] = set()
         """The blocks of which a fault has destroyed a replica. No other block may be lost."""
         self.given_up: set[BlockId] = set()

@@ -158,7 +158,25 @@ class Writer:
                     src=self._path, client=self._name, lastBlockLength=length
                 )
                 yield from self._ask("fsync", sync)
+        if self._cluster.undoes_finalizing and self._cluster.has_faults and not layout:
+            yield from self._undo_finalizing()
         yield from self._pause()
+
+    def _undo_finalizing(self) -> Steps:
+        """A DataNode loses power before its disk has the finalized replica's new name. It reports
+        that replica as unfinished before the writer commits the block or dies."""
+        if len(self._pipeline) < 2 or self._dice.chance(0.5):
+            return
+        at, node = self._pipeline.popitem()
+        block_id = self._part(at).block_id
+        self._cluster.damaged.add(block_id)
+        node.replicas[block_id] = replace(node.replicas[block_id], state=ReplicaState.RWR)
+        node.stop()
+        self._cluster.works.end(node)
+        node.is_up = True
+        for _ in range(3):
+            yield NEXT_TICK
+        yield from self._pause(risk=0.4)
 
     def _leave_unit_behind(self) -> None:
         """A writer that loses a DataNode at the end of a group closes it without a new stamp."""
