@@ -25,7 +25,7 @@ from hdfsd.protocol.erasure import kernels
 
 IMPORT_ALL = """
 import importlib, pkgutil, sys, bench
-sys.modules.update(dict.fromkeys(["pytest", "hypothesis", "playwright"]))
+sys.modules.update(dict.fromkeys(["pytest", "hypothesis", "playwright", "greenlet"]))
 for module in pkgutil.walk_packages(bench.__path__, "bench."):
     importlib.import_module(module.name)
 """

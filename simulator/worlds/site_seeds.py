@@ -9,7 +9,7 @@ may follow before the cluster has recovered. The lock service has a machine of i
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from itertools import product
@@ -24,6 +24,7 @@ from simulator.blocks.cluster import BlockCluster
 from simulator.blocks.system import simulated_system
 from simulator.checkers import Violation
 from simulator.cluster import NAMESERVICE, Cluster, Layout, base_options
+from simulator.minimal_site import without_tuning
 from simulator.nemesis import Pace
 from simulator.ports.disk import DiskFaults
 from simulator.ports.network import NetworkFaults
@@ -48,11 +49,6 @@ TIMEOUT_KEYS = (
     "ha.failover-controller.graceful-fence.rpc-timeout.ms",
     "dfs.qjournal.write-txns.timeout.ms",
 )
-GUIDE_KEYS = (
-    *("fs.defaultFS", "ha.zookeeper.quorum", "dfs.nameservices", "dfs.ha.", "dfs.namenode."),
-    *("dfs.client.failover.proxy.", "dfs.journalnode.edits.dir", "dfs.datanode.data.dir"),
-)
-"""The beginnings of the keys of a minimal site."""
 RESTART_MS = 2_000
 """RestartSec of the systemd unit."""
 CUT_OFF_S = 3.0
@@ -88,11 +84,6 @@ class Episode:
 
     def __str__(self) -> str:
         return f"after {self.after_s:.1f} s {self.fault.value} for {self.seconds:.1f} s"
-
-
-def without_tuning(settings: Mapping[str, str]) -> dict[str, str]:
-    """Returns only the settings that Hadoop's guide asks for: names, addresses and directories."""
-    return {key: value for key, value in settings.items() if key.startswith(GUIDE_KEYS)}
 
 
 def site_options(layout: Layout, *, is_minimal: bool) -> dict[str, str]:

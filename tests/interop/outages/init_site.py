@@ -26,7 +26,7 @@ from kazoo.client import KazooClient
 from hdfsd.io.site import SITE_FILES, generic_options, read_configuration
 from hdfsd.testing.minicluster.site_files import site_xml
 from hdfsd.tools.deploy.site_plan import ZOOKEEPER_UNIT
-from simulator.worlds.site_seeds import without_tuning
+from simulator.minimal_site import without_tuning
 from tests.interop import hadoop
 from tests.support.real.c_libraries import compiled
 from tests.support.real.commands import HDFSD, output_of, run_hdfsd
