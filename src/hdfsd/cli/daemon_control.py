@@ -25,7 +25,7 @@ from hdfsd.io.process.background_start import STARTED_DESCRIPTOR
 from hdfsd.io.process.logs import ROLLING_APPENDER
 from hdfsd.io.small_files import is_present
 from hdfsd.testing.minicluster.processes import ProcessId
-from hdfsd.tools.console.site_scripts import added_protections, script_variables
+from hdfsd.tools.console.site_scripts import BrokenScript, added_protections, script_variables
 
 RUNNING, DEAD, NOT_RUNNING = 0, 1, 3
 """Exit codes of `status`, as in the Linux Standard Base."""
@@ -41,29 +41,36 @@ PID_BYTES_MAX = 32
 def control(options: ShellOptions) -> int:
     """Starts, stops or checks the daemon that `options.rest` names. Raises ConfigError or
     OSError."""
-    command = options.rest[0]
-    environment = _environment(options)
+    command, broken = options.rest[0], None
+    try:
+        environment = _environment(options)
+    except BrokenScript as error:
+        if options.daemon_mode == "start":
+            raise
+        environment, broken = _environment(options, checks_syntax=False), error
     name = f"hadoop-{environment['HADOOP_IDENT_STRING']}-{command}"
     pid_file = Path(environment.get("HADOOP_PID_DIR") or "/tmp", f"{name}.pid")
     if options.daemon_mode == "start":
         output = Path(environment["HADOOP_LOG_DIR"], f"{name}-{socket.gethostname()}.out")
         return _start(options, environment, pid_file, output)
     if not is_present(pid_file):
+        if broken is not None:  # Bash may have skipped the line that moves the pid file.
+            raise broken
         return NOT_RUNNING if options.daemon_mode == "status" else 0
     if options.daemon_mode == "status":
         return DEAD if _process(pid_file, command) is None else RUNNING
     return _stop(command, pid_file, _number(environment, "HADOOP_STOP_TIMEOUT", 5))
 
 
-def _environment(options: ShellOptions) -> dict[str, str]:
+def _environment(options: ShellOptions, *, checks_syntax: bool = True) -> dict[str, str]:
     """Returns the daemon's environment, with the defaults of Hadoop's scripts."""
-    command, starts = options.rest[0], options.daemon_mode == "start"
+    command = options.rest[0]
     conf_dir = options.directory or os.environ.get("HADOOP_CONF_DIR")
-    variables = script_variables(conf_dir, command, checks_syntax=starts)
+    variables = script_variables(conf_dir, command, checks_syntax=checks_syntax)
     whole = {name: value for name, value in variables.items() if name.startswith("HADOOP_")}
     others = {name: value for name, value in variables.items() if name not in whole}
     found = os.environ | whole
-    if starts:
+    if options.daemon_mode == "start":
         found |= added_protections(others, command)
     defaults = {
         "HADOOP_IDENT_STRING": system_user(),

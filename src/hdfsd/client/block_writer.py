@@ -478,8 +478,8 @@ class BlockWriter(PipelineWriter):
                 # This machine or its network is the more likely cause, so no DataNode is excluded.
                 bad = []
             elif not bad and len(nodes) > 1:
-                # The first DataNode would have reported a later one, so it is stuck itself. One
-                # whose disk hangs still answers a probe.
+                # A DataNode whose disk hangs still answers a probe. The first DataNode would have
+                # named any other that is stuck, so it must be stuck itself.
                 bad = [0]
         for index in reversed(bad):
             self._avoid(nodes[index])

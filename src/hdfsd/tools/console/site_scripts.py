@@ -46,9 +46,11 @@ _NEEDED = (
 """The beginnings of the properties for TLS, Kerberos and JAAS, without which no daemon may run."""
 _END = 'export "${!HADOOP_@}" "${!HDFS_@}" _name; printf "\\0"; exec /usr/bin/env -0'
 _SYNTAX_ERROR = re.compile(
-    r"(?m)^.*: line \d+: (syntax error(:| near)|unexpected |(syntax error in )?conditional ).*"
+    r"(?m)^(?:(?!: ).)*: line \d+: "
+    r"(syntax error(:| near)|unexpected |(syntax error in )?conditional ).*"
 )
-"""Bash's message is the only sure sign of a syntax error in a file that a script includes."""
+"""Only bash's message reveals a syntax error in a file that a script includes. An error in `eval`,
+a trap or backticks skips no later line, and has a second name before its line number."""
 
 
 class BrokenScript(ConfigError):
@@ -84,8 +86,9 @@ def script_variables(
     conf_dir: str | None, command: str, *, quiet: bool = False, checks_syntax: bool = True
 ) -> dict[str, str]:
     """Returns Hadoop's and Java's variables after the scripts of a command, or nothing if there is
-    no script. Raises BrokenScript for a syntax error, ConfigError if root would run another user's
-    script or a script ends the shell, and OSError if bash can't be run."""
+    no script. Raises ConfigError if root would run another user's script or a script ends the
+    shell, and OSError if bash can't be run. With `checks_syntax`, a syntax error raises
+    BrokenScript."""
     steps = list(_steps(conf_dir, command))
     scripts = [step for step in steps if isinstance(step, Path)]
     if not scripts:
@@ -100,7 +103,7 @@ def script_variables(
 
     from hdfsd.base.storage.memory_files import create_memory_file
 
-    lines, copies = [_FUNCTIONS], []
+    lines, copies = [_FUNCTIONS], dict[int, Path]()
     with ExitStack() as stack:
         for step in steps:
             if isinstance(step, str):
@@ -118,7 +121,7 @@ def script_variables(
             if plain != content and b"BASH_SOURCE" not in content:
                 copy = stack.enter_context(open(create_memory_file("script"), "wb", buffering=0))
                 copy.write(plain)
-                copies.append(copy.fileno())
+                copies[copy.fileno()] = step
                 source = f"/proc/self/fd/{copy.fileno()}"
             lines.append(f'printf "%s\\0" {name}; . {source} >&2')
         directory = {"HADOOP_CONF_DIR": os.path.abspath(conf_dir)} if conf_dir else {}
@@ -130,11 +133,13 @@ def script_variables(
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=errors,
-            pass_fds=copies,
+            pass_fds=list(copies),
             check=False,
         )
         errors.seek(0)
         said = errors.read().decode(errors="replace")
+    for descriptor, script in copies.items():
+        said = said.replace(f"/proc/self/fd/{descriptor}:", f"{script}:")
     if checks_syntax and (found := _SYNTAX_ERROR.search(said)):
         raise BrokenScript(found[0])
     if not quiet:
@@ -169,7 +174,7 @@ def added_protections(variables: Mapping[str, str], command: str) -> dict[str, s
 
 def adopt_protections(conf_dir: str | None, command: str) -> None:
     """Gives a command in the foreground the protections of the scripts. A script may fail on a
-    machine without Java, so this raises ConfigError only for a syntax error, or if one of them
+    machine without Java, so this raises ConfigError only for a syntax error, or if any script
     mentions a protection."""
     try:
         variables = script_variables(conf_dir, command, quiet=True)

@@ -130,14 +130,17 @@ class _Walk(TreeCopy):
                 yield one
 
     def _skips(self, source: Place, entry: FileStatus) -> bool:
-        """Returns whether to leave an entry out. A trash is restored if it is missing. The S3 keys
-        are only reported, because an administrator must decide whether they should work again."""
+        """Returns whether to leave an entry out. A trash or the S3 keys that exist stay as they
+        are. A missing trash is restored. Missing keys are only reported, because an administrator
+        must decide whether they should work again."""
         if not is_shared(source, entry):
             return is_temporary(entry.name)
         if status_at(target := self._plan.target_of(source / entry.name)):
             return True
         if has_keys := entry.name == S3_DIRECTORY:
-            advice = "a restore of this very path brings them back, also those deleted since"
+            advice = (
+                f"a restore that names {S3_DIRECTORY} brings them back, also those deleted since"
+            )
             self.tally.add(DIFFERS, target, f"the S3 keys are left out; {advice}")
         return has_keys
 

@@ -74,13 +74,25 @@ def test_a_syntax_error_drops_no_protection(tmp_path: Path, name: str, slip: str
         adopt_protections(str(tmp_path), "zkfc")
 
 
-def test_a_syntax_error_prevents_no_stop(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+@pytest.mark.parametrize("slip", ["eval echo a '(b)'", "X=`fi`", "bash -c fi", "echo $((1+))"])
+def test_an_error_that_skips_no_line_is_tolerated(tmp_path: Path, slip: str) -> None:
+    (tmp_path / "hdfs-env.sh").write_text(f"{slip}\nHADOOP_PID_DIR=/run\n")
+    assert script_variables(str(tmp_path), "zkfc")["HADOOP_PID_DIR"] == "/run"
+
+
+@pytest.mark.parametrize("line_end", ["\n", "\r\n"])
+def test_a_syntax_error_prevents_a_stop_only_if_no_pid_file_is_found(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], line_end: str
 ) -> None:
-    (tmp_path / "hadoop-env.sh").write_text(f"HADOOP_PID_DIR={tmp_path}\nfi\n")
-    assert main(["--config", str(tmp_path), "--daemon", "stop", "zkfc"]) == 0
-    assert "syntax error" in capsys.readouterr().err
-    assert main(["--config", str(tmp_path), "--daemon", "start", "zkfc"]) == 1
+    def run(mode: str) -> int:
+        return main(["--config", str(tmp_path), "--daemon", mode, "zkfc"])
+
+    lines = f"HADOOP_PID_DIR={tmp_path}", "HADOOP_IDENT_STRING=ann", "fi", ""
+    (tmp_path / "hadoop-env.sh").write_text(line_end.join(lines))
+    assert [run("start"), run("stop"), run("status")] == [1, 1, 1]
+    assert f"{tmp_path}/hadoop-env.sh: line 3: syntax error" in capsys.readouterr().err
+    (tmp_path / "hadoop-ann-zkfc.pid").touch()
+    assert run("stop") == 0
 
 
 def test_root_runs_no_script_of_another_user(

@@ -81,11 +81,12 @@ async def delete_bucket(asked: Asked) -> HttpResponse:
     if await _page(asked, "", 1, delimiter="") != ([], False):
         raise S3Error("BucketNotEmpty", "The bucket that you tried to delete is not empty")
     await tree.require(asked.root or "/", "WRITE")
-    # Neither the mode of a new bucket nor the one that the caller has given it prevents deletion.
+    # `is_plain` refuses an unusual mode. That must not apply to the caller's own bucket, or to 700,
+    # which every new bucket has.
     is_usual = status.owner == tree.user or status.permission.perm == 0o700
     if is_usual and not status.flags & status.HAS_ACL:
         status.permission.perm = 0o777 & ~tree.settings.umask
-    status.owner = tree.user  # Whoever may write to the root may delete any user's empty bucket.
+    status.owner = tree.user  # An empty bucket of another user may be deleted too.
     if await is_plain(tree, path, status):
         await _remove_directories(tree, path)
         with suppress(PathIsNotEmptyDirectory):

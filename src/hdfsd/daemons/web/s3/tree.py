@@ -130,8 +130,9 @@ class Tree:
 
     def new_file(self, mode: int | None = None, sources: Sequence[Status] = ()) -> NewFile:
         """Describes a file in an existing directory, under a name that must be free. Without
-        `mode`, its mode is no wider than that of any file in `sources`, which it will copy. The
-        copy of a file with an ACL is private, unless it inherits a default ACL."""
+        `mode`, its mode gives the group and others no more than any of `sources`, the files that
+        the caller copies into it. The copy of a file with an ACL is private, unless it inherits a
+        default ACL."""
         widest = reduce(and_, (one.permission.perm for one in sources), 0o666) | 0o600
         masked, unmasked = self._modes(mode, widest)
         if mode is None and any(one.flags & Status.HAS_ACL for one in sources):
