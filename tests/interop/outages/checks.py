@@ -14,7 +14,8 @@ def assert_no_call_fails(site: InitSite, cause: Cause, clients: Sequence[str]) -
     logs = "".join(site.processes[client].end_of_log() for client in clients)
     assert result.problems == []
     for seen in filter(None, (result.fault, result.repair)):
-        assert [seen.failed_calls(client) for client in clients] == [0] * len(clients), logs
+        failed = {client: seen.rows[client] for client in clients if seen.failed_calls(client)}
+        assert not failed, f"{failed}{logs}"
     if cause.disks:
         rows = result.fault.rows
         is_over = all(row.is_over for own in rows.values() for row in own.values())

@@ -74,7 +74,8 @@ def content(path: str, offset: int, length: int) -> bytes:
 
 class Rows:
     def __init__(self, kind: str, uri: str, top: str, victim: str, pace: str) -> None:
-        self._connect = partial(OwnClient if kind == "hdfsd" else NativeClient, uri)
+        self._new_client = partial(OwnClient if kind == "hdfsd" else NativeClient, uri)
+        self._clients = ExitStack()
         self._top, self._victim, self._pace = top, victim, float(pace)
         self._numbers = itertools.count()
         self._directories: set[str] = set()
@@ -82,6 +83,9 @@ class Rows:
         """The acknowledged length of each file."""
         self._workers: list[threading.Thread] = []
         self._over = threading.Event()
+
+    def _connect(self) -> Client:
+        return self._clients.enter_context(closing(self._new_client()))
 
     def run(self) -> None:
         client = self._connect()
@@ -108,6 +112,7 @@ class Rows:
                 traceback.print_exc()
                 _say("close", type(error).__name__)
         self._verify(client)
+        self._clients.close()
 
     def _add(self, row: str, pause_s: float, call: Callable[[], None]) -> None:
         arguments = (row, len(self._workers), pause_s * self._pace, call)
@@ -130,7 +135,7 @@ class Rows:
         self._directories.add(name)
 
     def _first_call(self) -> None:
-        with closing(self._connect()) as client:
+        with closing(self._new_client()) as client:
             client.status(self._top)
 
     def _read(self, client: Client) -> None:
