@@ -77,6 +77,8 @@ class TreeCopy:
         self._room = threading.Semaphore(rules.workers * 4)
         self._workers: list[threading.Thread] = []
         self._counting = threading.Lock()
+        self._held: list[Entry] = []
+        """The directories with a skipped child, once for each such child."""
 
     def __enter__(self) -> Self:
         return self
@@ -92,8 +94,11 @@ class TreeCopy:
         self._shared.close()
 
     def wait(self) -> None:
-        """Waits for the files that have been added. Raises Stopped."""
+        """Waits for the files that have been added, and finishes the directories above skipped
+        sources. Raises Stopped."""
         self._files.join()
+        while self._held:
+            self._finish(self._held.pop())
         self.tally.check()
 
     def recording_failure(self, place: Place) -> AbstractContextManager[None]:
@@ -116,7 +121,9 @@ class TreeCopy:
         skipped: Container[Place] = (),
     ) -> None:
         """Starts to copy a file, or a tree without the `skipped` sources below it. `with_top` says
-        whether the top directory gets the attributes of its source. Raises Stopped."""
+        whether the top directory gets the attributes of its source. The directories above a skipped
+        source get theirs only in `wait`, because a wider mode could expose that source's outdated
+        copy. Raises Stopped."""
         top = Entry(source, status, target, target.status(), gets_attributes=with_top)
         levels = [iter([top])]
         while levels:
@@ -139,13 +146,16 @@ class TreeCopy:
                 source, target = directory.source / status.name, directory.target / status.name
                 if is_wanted := not self.rules.excludes(str(source)):
                     self._provide(directory)
-                if source in skipped or not (is_wanted or status.is_directory):
+                if not (is_wanted or status.is_directory):
                     continue
-                present = directory.find(status.name) if directory.find else None
-                child = Entry(source, status, target, present, directory)
+                is_skipped = source in skipped
+                present = directory.find(status.name) if directory.find and not is_skipped else None
                 with self._counting:
                     directory.unfinished += 1
-                yield child
+                if is_skipped:
+                    self._held.append(directory)
+                else:
+                    yield Entry(source, status, target, present, directory)
             is_walked = True
         directory.gets_attributes &= is_walked and directory.find is not None
         directory.find = None

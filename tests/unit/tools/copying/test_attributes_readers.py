@@ -136,6 +136,10 @@ def test_nobody_reads_more_meanwhile(way: str, seeds: range, tmp_path: Path) -> 
             pytest.fail(f"seed {seed}: {error}")
 
 
+def test_an_excluded_directory_opens_only_after_its_changed_files(tmp_path: Path) -> None:
+    copy_twice("-update -diff s1 s2", 255717420, tmp_path / "filters")
+
+
 BUGS: dict[str, tuple[type, str, Callable[..., object], str]] = {
     "starts with the final mode": (
         HandleAttributes,
