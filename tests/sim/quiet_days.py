@@ -217,8 +217,9 @@ class QuietCluster:
         # A segment that was written takes a few more objects than one that was loaded.
         assert day.allocations <= first.allocations + 15_000, f"memory: {day} after {first}"
         assert day.callbacks <= 1.2 * first.callbacks, f"callbacks: {day} after {first}"
-        # A purge lists three journals once, and two name directories twice.
-        names_max = 7 * (hours // CHECKPOINT_HOURS + 1) * (segments_max + 20)
+        # A checkpoint lists three journals for their purge, and two name directories for the
+        # image's lineage and twice for their purge. The daily scan lists both once more.
+        names_max = (9 * (hours // CHECKPOINT_HOURS + 1) + 2) * (segments_max + 20)
         assert day.listed_names <= names_max, f"listings: {day}"
         # Six syncs see each new segment up to three times. On day 30 they compare all segments.
         rows_max = 6 * (segments_max + 3 * hours * ROLLS_PER_HOUR)
