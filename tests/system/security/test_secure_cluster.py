@@ -154,10 +154,10 @@ def test_daemons_outlive_their_tickets(tmp_path: Path) -> None:
     prepared.create([*daemons, "witness"])
     prepared.administer(*(f"modprinc -maxlife 4s {name}" for name in (*daemons, "witness")))
     with small(tmp_path) as cluster:
+        logins = cluster["kdc"].log_path.read_text().count("dn/localhost@HDFSD.TEST for krbtgt")
         klist = ["klist", "-s", "-c", str(prepared.kinit("witness"))]
         wait_for("the expiry", lambda: subprocess.run(klist, check=False).returncode)
         cluster.fs.pipe_file("/over-old-connections", b"1")
-        logins = cluster["kdc"].log_path.read_text().count("dn/localhost@HDFSD.TEST for krbtgt")
         old = cluster.active
         old.kill().heal()
         cluster.wait_until_healthy()
