@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from itertools import batched
 from unittest.mock import patch
 
 from hdfsd.namenode.state import native_changes, retry_cache, state
@@ -15,6 +16,7 @@ from hdfsd.protocol.wire.messages import client_namenode as c
 from tests.campaigns.calls import features, writers
 from tests.campaigns.calls.cluster import Cluster
 from tests.campaigns.calls.events import any_call
+from tests.campaigns.calls.paths import joined
 from tests.support.random_calls import XOR
 
 _CALLS = 60
@@ -78,11 +80,29 @@ async def drill(cluster: Cluster) -> None:
             await any_call(dice.pick(methods))(cluster)
             await cluster.advance()
     await features.cache_a_directory(cluster)
-    cluster.focus = "/"
+    cluster.focus, cluster.oddness = "/", 0.0
+    await _count_during_the_cleanup(cluster)
     cluster.site.clock.ms += cluster.active.state.retry.life_ms
     await cluster.active.expire_calls()
     assert not len(cluster.active.state.retry)
     cluster.check()
+
+
+async def _count_during_the_cleanup(cluster: Cluster) -> None:
+    """Asks for a summary right after the deletion of the only snapshot that has the former
+    blocks and replication of some files."""
+    root, _ = cluster.requests.paths.snapshot_root()
+    paths = [joined(root, f"cleaned{number}") for number in range(8)]
+    for path in paths:
+        await writers.write_file(cluster, path, 1, replication=3, ecPolicyName=None)
+    await cluster.call("createSnapshot", "hdfs", snapshotRoot=root, snapshotName="with")
+    for truncated, thinned in batched(paths, 2, strict=True):
+        await cluster.call("truncate", "hdfs", src=truncated, newLength=0)
+        await cluster.call("setReplication", "hdfs", src=thinned, replication=1)
+    await cluster.call("createSnapshot", "hdfs", snapshotRoot=root, snapshotName="without")
+    await cluster.call("deleteSnapshot", "hdfs", snapshotRoot=root, snapshotName="with")
+    request = c.GetContentSummaryRequestProto(path=root)
+    await (await cluster.read("getContentSummary", request, "hdfs")).reply
 
 
 async def _make_directory(cluster: Cluster) -> None:
