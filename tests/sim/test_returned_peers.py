@@ -96,7 +96,7 @@ def test_planted_bug_a_stuck_connection_is_kept(lost: str, monkeypatch: pytest.M
 @pytest.mark.planted
 def test_planted_bug_an_attempt_to_connect_backs_off(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(link_renewal, "FIRST_PROBE_S", 3600)
-    assert delay_after_return(47, BOTH) > RETURN_S
+    assert delay_after_return(47, BOTH) > CALL_S
 
 
 @pytest.mark.planted
