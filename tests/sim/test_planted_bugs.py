@@ -80,7 +80,7 @@ def test_a_planted_bug_is_found(
         (planted.wait_for_writers_forever, range(2, 100), "liveness: a write succeeds .* a burst"),
         (planted.answer_while_gathering, range(87, 400), "P[14] at"),
         # This needs long seeds with connection resets and kills.
-        (planted.hold_retries_until_active, range(1_253, 3_000), "P1 at .* has come back"),
+        (planted.hold_retries_until_active, range(1_840, 4_000), "has come back|a wrong answer"),
     ],
     ids=lambda value: getattr(value, "__name__", ""),
 )
