@@ -1,10 +1,10 @@
 """Measures which code the random campaigns and the simulator's worlds reach by themselves.
 
-    python -m tests.campaigns.measure --parts images cluster --packages image --minutes 2
+    python -m tests.campaigns.measure --parts images cluster --packages image --seeds 20
 
 It fails if a package is below the goal, if a batch module has a line that was never run, or if a
-seed fails. A batch module is one that imports numpy. Each part runs seeds for its share of the
-processor time, so a busy machine takes longer but measures as much.
+seed fails. A batch module is one that imports numpy. Each part runs a fixed number of seeds, so a
+slow machine takes longer but measures as much.
 """
 
 from __future__ import annotations
@@ -16,7 +16,6 @@ import os
 import re
 import shutil
 import sys
-import time
 import warnings
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
@@ -44,8 +43,8 @@ WORLDS = (
     "strangers",
 )
 """The simulator's worlds that have NameNodes."""
-WEIGHTS = dict.fromkeys(CAMPAIGNS, 8) | dict.fromkeys(WORLDS, 1) | {"blocks": 4}
-"""The share of each part in the time."""
+SEEDS = {"calls": 240, "images": 400, "replicas": 200} | dict.fromkeys(WORLDS, 12)
+"""The number of seeds of each part. The longest parts come first, so that they start first."""
 _IMPORTS_NUMPY = re.compile(r"^\s*(import|from) numpy\b", re.MULTILINE)
 
 
@@ -108,18 +107,17 @@ def _failure_in_world(world: str, seed: int) -> str:
 
 def _run_part(asked: argparse.Namespace, part: str) -> bool:
     """Runs a part in a process of its own. Returns whether all of its seeds have passed."""
-    share = WEIGHTS[part] / sum(WEIGHTS[one] for one in asked.parts)
+    seeds = range(asked.seed, asked.seed + (asked.seeds or SEEDS[part]))
     run: Callable[[str, int], str] = failure_of if part in CAMPAIGNS else _failure_in_world
     coverage = new_coverage(asked.data / f"part.{part}", map(_directory_of, PACKAGES))
-    ran = failed = 0
+    failed = 0
     with coverage.collect():
-        while not ran or time.process_time() < 60 * asked.minutes * share:
-            if failure := run(part, asked.seed + ran):
+        for seed in seeds:
+            if failure := run(part, seed):
                 failed += 1
                 print(f"{part}: {failure}", flush=True)
-            ran += 1
     coverage.save()
-    print(f"{part}: {ran} seeds from {asked.seed} on, {failed} failed", flush=True)
+    print(f"{part}: {len(seeds)} seeds from {asked.seed} on, {failed} failed", flush=True)
     return not failed
 
 
@@ -143,18 +141,17 @@ def _report(packages: Sequence[str], data: Path) -> bool:
 
 def main(arguments: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--parts", nargs="+", choices=list(WEIGHTS), default=list(WEIGHTS))
+    parser.add_argument("--parts", nargs="+", choices=list(SEEDS), default=list(SEEDS))
     parser.add_argument("--packages", nargs="+", choices=PACKAGES, default=PACKAGES)
-    parser.add_argument("--minutes", type=float, default=26, help="processor time of all parts")
+    parser.add_argument("--seeds", type=int, help="another number of seeds for each part")
     parser.add_argument("--seed", type=int, default=0, help="the first seed of each part")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="the number of processes")
     parser.set_defaults(data=ROOT / "build" / "campaign-coverage")
     asked = parser.parse_args(arguments)
     shutil.rmtree(asked.data, ignore_errors=True)
     asked.data.mkdir(parents=True)
-    longest_first = sorted(asked.parts, key=WEIGHTS.__getitem__, reverse=True)
     with multiprocessing.get_context("spawn").Pool(asked.jobs, maxtasksperchild=1) as pool:
-        passed = pool.map(partial(_run_part, asked), longest_first, chunksize=1)
+        passed = pool.map(partial(_run_part, asked), asked.parts, chunksize=1)
     return 0 if _report(asked.packages, asked.data) and all(passed) else 1
 
 

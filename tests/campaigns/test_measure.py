@@ -9,6 +9,7 @@ import pytest
 
 from simulator import command as sim
 from tests.campaigns import measure
+from tests.campaigns.run import CAMPAIGNS
 
 SIGN = """\
 def sign(number):
@@ -45,4 +46,4 @@ def test_a_batch_module_must_not_miss_a_line(tmp_path: Path) -> None:
 
 def test_only_the_worlds_about_journals_are_left_out() -> None:
     left_out = {"journal", "directory", "members", "majority", "names", "old-copies", "ways-back"}
-    assert sim.WORLDS.keys() ^ set(measure.WORLDS) == left_out
+    assert {*sim.WORLDS, *CAMPAIGNS} ^ measure.SEEDS.keys() == left_out
