@@ -33,6 +33,7 @@ run.mutants = mutants SOAK_SEED={seed}
 run.fuzz = fuzz FUZZ_SEED={seed}
 run.histories = histories $(call seeds_for,120)
 run.swaps = swaps FIRST_SEED={seed}
+run.test-python = test-python SOAK_SEED={seed}
 run.chaos = chaos CHAOS=450 SEED={seed}
 
 # tests.PART has the files and folders of a part's tests. Their hash also covers the helpers that
@@ -146,7 +147,7 @@ swaps: $(READY) $(HADOOP)/lib/classes.jsa
 
 # This part tests the packages that use the native extension without it.
 test-python: test-python-cluster
-	HDFSD_NATIVE=0 $(PYTEST) -q -n $(WORKERS) $(SPREAD) -m "not sim and not slow" $(PYTHON_TESTS)
+	HDFSD_NATIVE=0 $(SOAK_PYTEST) -q -n $(WORKERS) $(SPREAD) -m "not sim and not slow" $(PYTHON_TESTS)
 
 test-conda: $(READY)
 	@scripts/need /usr/sbin/krb5kdc krb5-kdc "a secure cluster" kinit krb5-user "a secure cluster" \
