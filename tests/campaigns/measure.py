@@ -1,6 +1,6 @@
 """Measures which code the random campaigns and the simulator's worlds reach by themselves.
 
-    python -m tests.campaigns.measure --parts images cluster --packages image --seeds 20
+    python -m tests.campaigns.measure --parts images cluster --packages namenode.image --seeds 5
 
 It fails if a package is below the goal, if a batch module has a line that was never run, or if a
 seed fails. A batch module is one that imports numpy. Each part runs a fixed number of seeds, so a
