@@ -53,9 +53,10 @@ def control(options: ShellOptions) -> int:
     if options.daemon_mode == "start":
         output = Path(environment["HADOOP_LOG_DIR"], f"{name}-{socket.gethostname()}.out")
         return _start(options, environment, pid_file, output)
+    if broken is not None and not (is_present(pid_file) and _process(pid_file, command)):
+        # Bash may have skipped the line that moves the pid file.
+        raise ConfigError(f"no {command} was found, but one may be running: {broken}")
     if not is_present(pid_file):
-        if broken is not None:  # Bash may have skipped the line that moves the pid file.
-            raise broken
         return NOT_RUNNING if options.daemon_mode == "status" else 0
     if options.daemon_mode == "status":
         return DEAD if _process(pid_file, command) is None else RUNNING

@@ -35,9 +35,10 @@ _hooks() {
 _FORMER_NAMES = """
 for _name in LOG_DIR LOGFILE NICENESS STOP_TIMEOUT PID_DIR ROOT_LOGGER IDENT_STRING; do
   _former=HADOOP_HDFS_$_name
-  if [[ ${!_former-} ]]; then printf -v "HADOOP_$_name" %s "${!_former}"; fi
+  if [ -n "${!_former-}" ]; then printf -v "HADOOP_$_name" %s "${!_former}"; fi
 done
 """
+"""This code avoids `[[`, which bash 5.2 misreads after a script's syntax error within `[[ ]]`."""
 _NEEDED = (
     *("zookeeper.", "java.security.auth.", "java.security.krb5.", "javax.net.ssl."),
     *("javax.security.", "jdk.tls.", "https.protocols", "https.cipherSuites", "com.sun.jndi."),
@@ -46,11 +47,11 @@ _NEEDED = (
 """The beginnings of the properties for TLS, Kerberos and JAAS, without which no daemon may run."""
 _END = 'export "${!HADOOP_@}" "${!HDFS_@}" _name; printf "\\0"; exec /usr/bin/env -0'
 _SYNTAX_ERROR = re.compile(
-    r"(?m)^(?:(?!: ).)*: line \d+: "
+    r"(?m)^.*(?<!: eval)(?<!: command substitution)(?<! trap)(?<!: -c): line \d+: "
     r"(syntax error(:| near)|unexpected |(syntax error in )?conditional ).*"
 )
 """Only bash's message reveals a syntax error in a file that a script includes. An error in `eval`,
-a trap or backticks skips no later line, and has a second name before its line number."""
+backticks, a trap or `bash -c` skips no later line. Bash marks it, as in `FILE: eval: line 3`."""
 
 
 class BrokenScript(ConfigError):

@@ -1,6 +1,9 @@
 from __future__ import annotations
 
 import os
+import signal
+import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from unittest.mock import patch
@@ -64,7 +67,8 @@ def test_a_failing_script_stops_a_command_only_if_it_has_protections(
 
 
 @pytest.mark.parametrize(
-    "slip", ["fi", "if true; then", 'A="b', "[[ a b ]]", "[[ -f ]]", "[[ a = b"]
+    "slip",
+    ["fi", "if true; then", 'A="b', "[[ a b ]]", "[[ -f ]]", "[[ a = b", "echo -n 'Using: '\nfi"],
 )
 @pytest.mark.parametrize("name", ["hdfs-env.sh", "included.sh"])
 def test_a_syntax_error_drops_no_protection(tmp_path: Path, name: str, slip: str) -> None:
@@ -74,25 +78,40 @@ def test_a_syntax_error_drops_no_protection(tmp_path: Path, name: str, slip: str
         adopt_protections(str(tmp_path), "zkfc")
 
 
-@pytest.mark.parametrize("slip", ["eval echo a '(b)'", "X=`fi`", "bash -c fi", "echo $((1+))"])
+@pytest.mark.parametrize(
+    "slip",
+    [
+        "eval echo a '(b)'",
+        "eval '[[ a ]'",
+        "X=`fi`",
+        "bash -c fi",
+        "(trap fi EXIT)",
+        "echo $((1+))",
+    ],
+)
 def test_an_error_that_skips_no_line_is_tolerated(tmp_path: Path, slip: str) -> None:
     (tmp_path / "hdfs-env.sh").write_text(f"{slip}\nHADOOP_PID_DIR=/run\n")
     assert script_variables(str(tmp_path), "zkfc")["HADOOP_PID_DIR"] == "/run"
 
 
 @pytest.mark.parametrize("line_end", ["\n", "\r\n"])
-def test_a_syntax_error_prevents_a_stop_only_if_no_pid_file_is_found(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str], line_end: str
+@pytest.mark.parametrize("slip", ["fi", 'if [[ -z "$A" ]; then :; fi', '[[ -z "$A"]]'])
+def test_a_syntax_error_prevents_a_stop_only_if_no_daemon_is_found(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], slip: str, line_end: str
 ) -> None:
     def run(mode: str) -> int:
         return main(["--config", str(tmp_path), "--daemon", mode, "zkfc"])
 
-    lines = f"HADOOP_PID_DIR={tmp_path}", "HADOOP_IDENT_STRING=ann", "fi", ""
+    lines = f"HADOOP_PID_DIR={tmp_path}", "HADOOP_IDENT_STRING=ann", slip, ""
     (tmp_path / "hadoop-env.sh").write_text(line_end.join(lines))
     assert [run("start"), run("stop"), run("status")] == [1, 1, 1]
-    assert f"{tmp_path}/hadoop-env.sh: line 3: syntax error" in capsys.readouterr().err
-    (tmp_path / "hadoop-ann-zkfc.pid").touch()
-    assert run("stop") == 0
+    assert f"{tmp_path}/hadoop-env.sh: line 3: " in capsys.readouterr().err
+    (pid_file := tmp_path / "hadoop-ann-zkfc.pid").touch()
+    assert run("stop") == 1
+    with subprocess.Popen([sys.executable, "-c", "input()", "zkfc"], stdin=subprocess.PIPE) as zkfc:
+        pid_file.write_text(str(zkfc.pid))
+        assert [run("status"), run("stop")] == [0, 0]
+    assert zkfc.returncode == -signal.SIGTERM
 
 
 def test_root_runs_no_script_of_another_user(
