@@ -75,15 +75,22 @@ class HandleAttributes:
 
     def restrict(self, present: FileStatus) -> FileStatus:
         """Takes from an existing target the rights that `apply` will take from it. This must
-        precede new content. Returns the target's new status."""
+        precede new content. The owner of a directory gains its rights now, because it needs them to
+        change the entries. Returns the target's new status."""
         if Kept.MODE not in self._kept:
             return present
         due = attributes_to_set(self._kept, self._wanted, present)
         changes_users = Kept.GROUP in due or (Kept.ACL in due and self._acl_to_set(present))
         allowed = self.first_mode() if changes_users else self._wanted.mode
-        if surplus := present.mode & ~allowed & 0o077:
-            self._files().set_mode(self._target.path, present.mode & ~surplus)
-        return replace(present, mode=present.mode & ~surplus)
+        surplus = present.mode & ~allowed & 0o077
+        gained = self._wanted.mode & 0o700 if present.is_directory else 0
+        if (mode := present.mode & ~surplus | gained) != present.mode:
+            self._files().set_mode(self._target.path, mode)
+        return replace(present, mode=mode)
+
+    def may_change_access(self, present: FileStatus) -> bool:
+        due = attributes_to_set(self._kept, self._wanted, present)
+        return not due.isdisjoint((Kept.OWNER, Kept.GROUP, Kept.MODE, Kept.ACL))
 
     def set_first_group(self) -> None:
         """Sets the group of a new file before its data, if the mode is not kept. The directory's

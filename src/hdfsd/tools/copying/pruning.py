@@ -58,7 +58,9 @@ class Pruning:
         with self._copy.recording_failure(sources[0]):
             deletions = self._tally.events[DELETE]
             yield from self._prune(path, find, sources)
-            if path and self._tally.events[DELETE] > deletions and not self._rules.dry_run:
+            has_deleted = self._tally.events[DELETE] > deletions and not self._rules.dry_run
+            # After a failure, a wider mode could expose a file that should have been deleted.
+            if path and has_deleted and not self._tally.failure:
                 for source in sources:  # The deletions have changed the time of the directory.
                     if not self._rules.excludes(str(source)) and (status := source.status()):
                         Attributes(self._rules, source, status, self._target / path).apply()

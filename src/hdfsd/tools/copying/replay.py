@@ -234,6 +234,8 @@ class Replay:
             elif path in differing or present is None or not _looks_alike(status, present):
                 copy.add(source, status, target, skipped=separate)
         copy.wait()
+        if self._tally.failure:  # The wider mode of a directory could expose an outdated file.
+            return
         # A replaced file has changed the time of its directory.
         for path, status in self._wanted(set(map(posixpath.dirname, touched)) - directories.keys()):
             directories[path] = Attributes(

@@ -16,7 +16,7 @@ from functools import partial
 from itertools import islice
 from typing import Any, Self
 
-from hdfsd.base.errors import IOFault
+from hdfsd.base.errors import FileNotFound, IOFault
 from hdfsd.client.fs.filesystem_types import FileStatus
 from hdfsd.client.fs.runners import BatchingRunner
 from hdfsd.tools.copying.attributes import Attributes
@@ -65,9 +65,12 @@ class TreeCopy:
     after its children (`_prepare`, `_complete`) and to a file (`_hand_over`, `_copier`, `_update`).
     """
 
-    def __init__(self, clients: Clients, rules: Rules, tally: Tally, job: str) -> None:
+    def __init__(
+        self, clients: Clients, rules: Rules, tally: Tally, job: str, *, opens_later: bool = False
+    ) -> None:
         """`job` is the same for all runs of a command. A run deletes the temporary files of its
-        predecessors, and leaves those of other jobs alone."""
+        predecessors, and leaves those of other jobs alone. With `opens_later`, no existing
+        directory admits further users before `open_directories`."""
         self.rules, self.tally, self.job = rules, tally, job
         self._clients, self._prefix = clients, temporary_prefix(job)
         # While one half of the workers waits for the NameNode, the other can move data.
@@ -78,7 +81,9 @@ class TreeCopy:
         self._workers: list[threading.Thread] = []
         self._counting = threading.Lock()
         self._held: list[Entry] = []
-        """The directories with a skipped child, once for each such child."""
+        """The directories with a child that another call of `add` copies, once for each child."""
+        self._opens_later = opens_later
+        self._unopened: list[Entry] = []
 
     def __enter__(self) -> Self:
         return self
@@ -94,12 +99,20 @@ class TreeCopy:
         self._shared.close()
 
     def wait(self) -> None:
-        """Waits for the files that have been added, and finishes the directories above skipped
-        sources. Raises Stopped."""
+        """Waits for the files that have been added, and finishes the directories above the
+        `skipped` sources of `add`. Raises Stopped."""
         self._files.join()
         while self._held:
             self._finish(self._held.pop())
         self.tally.check()
+
+    def open_directories(self) -> None:
+        """Gives their attributes to the directories that `opens_later` has kept closed."""
+        self._opens_later = False
+        for directory in self._unopened:
+            with self.recording_failure(directory.source):
+                self.tally.check()
+                self._complete(directory)
 
     def recording_failure(self, place: Place) -> AbstractContextManager[None]:
         return self.tally.recording_failure(place, ignores_unreadable=self.rules.ignores_unreadable)
@@ -234,7 +247,14 @@ class TreeCopy:
 
     def _update(self, copier: FileCopier, file: Entry) -> None:
         _require_same_kind(file)
-        copier.update(file.source, file.status, file.target, file.present)
+        try:
+            copier.update(file.source, file.status, file.target, file.present)
+        except Unreadable:
+            # The copy goes on to open the directories above, while the outdated file stays.
+            if self.rules.ignores_unreadable and file.present and not self.rules.dry_run:
+                with suppress(FileNotFound):
+                    self._attributes(file).restrict(file.present)
+            raise
 
     def _finish(self, directory: Entry | None) -> None:
         """Counts one finished part of a directory. The attributes follow the last part, because
@@ -255,7 +275,13 @@ class TreeCopy:
             directory = directory.parent
 
     def _complete(self, directory: Entry) -> None:
-        self._attributes(directory).apply()
+        attributes, present = self._attributes(directory), directory.present
+        if present is None:
+            attributes.apply()
+        elif self._opens_later and attributes.may_change_access(present):
+            self._unopened.append(directory)
+        elif not self.tally.failure:  # Otherwise a wider mode could expose an outdated file.
+            attributes.apply()
 
 
 def _schedule_as_batch() -> None:

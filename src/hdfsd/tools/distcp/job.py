@@ -173,7 +173,8 @@ class Job:
         is_one_file = not (names[0] or first_status.is_directory)
         if self._rules.update or self._rules.overwrite:
             with_top = self._request.updates_root
-        with TreeCopy(target.clients, rules, self._tally, self._name) as copy:
+        # A directory must not admit further users while it has files that are to be deleted.
+        with TreeCopy(target.clients, rules, self._tally, self._name, opens_later=deletes) as copy:
             if (is_one_file or any(names)) and not rules.dry_run:
                 _prepare(copy, target.parent if is_one_file else target)
             for (source, status), name in zip(self._sources, names):
@@ -187,7 +188,8 @@ class Job:
                     pruning.follow(sources.only)
                 else:
                     pruning.merge(lambda name: sources.tops.get(name, ()))
-                if with_top and not (names[0] or rules.dry_run):
+                copy.open_directories()
+                if with_top and not (names[0] or rules.dry_run or self._tally.failure):
                     Attributes(rules, first, first_status, target).apply()
 
     def _replay(self, start: str, end: str) -> None:

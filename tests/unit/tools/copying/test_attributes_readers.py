@@ -178,6 +178,84 @@ def world() -> Iterator[MemoryClusters]:
         yield world
 
 
+@pytest.mark.parametrize("pattern", ["", ".*/x"])
+@pytest.mark.parametrize("opened", ["/s", "/s/x"])
+@pytest.mark.parametrize("is_refused", [False, True])
+def test_a_directory_opens_only_after_its_deletions(
+    world: MemoryClusters, tmp_path: Path, is_refused: bool, opened: str, pattern: str
+) -> None:
+    source, target = world.place("hdfs://east/s"), world.place("hdfs://west/t")
+    (filters := tmp_path / "filters").write_text(pattern)
+    words = "-update", "-delete", "-updateRoot", "-p", "-filters", filters, source, target
+    build(source, {"x/y/secret": b"data", "x/z/public": b"more"})
+    source.hdfs.set_mode(opened, 0o700)
+    assert distcp(*words).code == 0
+    (source / "x/y/secret").handle.delete()
+    source.hdfs.set_mode(opened, 0o755)
+
+    def refuse(authority: str, method: str, request: Any) -> None:
+        if method == "delete":
+            raise AccessControl("Permission denied")
+
+    if is_refused:
+        world.before_call = refuse
+        assert distcp(*words).code == 25
+        assert not readable(world, target)
+    with watched(world, source, target):
+        assert distcp(*words).code == 0
+    assert readable(world, target) == readable(world, source) != set()
+
+
+def test_an_owner_updates_a_directory_that_was_read_only(world: MemoryClusters) -> None:
+    source, target = world.place("hdfs://east/s"), world.place("hdfs://west/t")
+    for top in source, target:
+        build(top, {})
+        top.hdfs.set_owner(top.path, "bob", None)
+    world.user, words = "bob", ("-update", "-delete", "-pp", source, target)
+    build(source, {"x/old": b"data"})
+    source.hdfs.set_mode("/s/x", 0o550)
+    assert distcp(*words).code == 0
+    source.hdfs.set_mode("/s/x", 0o755)
+    build(source, {"x/new": b"more"})
+    (source / "x/old").handle.delete()
+    assert distcp(*words).code == 0
+    assert (contents(target), target.hdfs.status("/t/x").mode) == ({"x/new": b"more"}, 0o755)
+
+
+@pytest.mark.parametrize("pattern", ["", ".*/x"])
+@pytest.mark.parametrize("line", ["-update", "-update -diff s1 s2"])
+@pytest.mark.parametrize(("option", "failing"), [("", "west"), ("", "east"), ("-i", "east")])
+def test_a_directory_exposes_no_file_whose_update_has_failed(
+    world: MemoryClusters, tmp_path: Path, option: str, failing: str, line: str, pattern: str
+) -> None:
+    """The target refuses to change the file, or the source refuses to read it."""
+    source, target = world.place("hdfs://east/s"), world.place("hdfs://west/t")
+    (filters := tmp_path / "filters").write_text(pattern)
+    words = *option.split(), "-ppa", "-filters", filters, source, target
+    build(source, {"x/y/f": b"data"})
+    source.hdfs.set_mode("/s/x", 0o700)
+    assert distcp("-update", *words).code == 0
+    take_snapshot("s1", source, target)
+    source.hdfs.append("/s/x/y/f", iter([b"more"]), False)
+    set_acl(source / "x/y/f", "user:bob:---")
+    source.hdfs.set_mode("/s/x", 0o755)
+    take_snapshot("s2", source)
+
+    def refuse(authority: str, method: str, request: Any) -> None:
+        if authority.startswith(failing) and method in ("create", "getBlockLocations"):
+            if "/x/y/" in request.src:
+                raise AccessControl("Permission denied")
+
+    world.before_call = refuse
+    code, output = distcp(*line.split(), *words)
+    world.before_call = lambda *_: None
+    assert (code, "FAIL" in output) == (0 if option else 25, True), output
+    assert ("bob", b"data") not in readable(world, target)
+    if not option:
+        assert distcp(*line.split(), *words).code == 0
+        assert readable(world, target) == readable(world, source)
+
+
 @pytest.mark.parametrize(
     ("line", "above"),
     [("-update -p", 0o755), ("-atomic -tmp hdfs://west/work", 0o700), ("-pg", 0o755)],
