@@ -53,8 +53,7 @@ async def count_without_policies(cluster: Cluster) -> None:
     await cluster.call("allowSnapshot", "hdfs", snapshotRoot=_DIRECTORY)
     snapshot = {"snapshotRoot": _DIRECTORY, "snapshotName": "plain"}
     await cluster.call("createSnapshot", "hdfs", **snapshot)
-    request = c.GetContentSummaryRequestProto(path=f"{_DIRECTORY}/.snapshot/plain")
-    await (await cluster.read("getContentSummary", request, "hdfs")).reply
+    await _summarise(cluster, f"{_DIRECTORY}/.snapshot/plain")
     await cluster.call("deleteSnapshot", "hdfs", **snapshot)
     await cluster.call("delete", "hdfs", src=_DIRECTORY, recursive=True)
 
@@ -101,7 +100,11 @@ async def _count_during_the_cleanup(cluster: Cluster) -> None:
         await cluster.call("setReplication", "hdfs", src=thinned, replication=1)
     await cluster.call("createSnapshot", "hdfs", snapshotRoot=root, snapshotName="without")
     await cluster.call("deleteSnapshot", "hdfs", snapshotRoot=root, snapshotName="with")
-    request = c.GetContentSummaryRequestProto(path=root)
+    await _summarise(cluster, root)
+
+
+async def _summarise(cluster: Cluster, path: str) -> None:
+    request = c.GetContentSummaryRequestProto(path=path)
     await (await cluster.read("getContentSummary", request, "hdfs")).reply
 
 
