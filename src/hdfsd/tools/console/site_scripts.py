@@ -48,10 +48,10 @@ _NEEDED = (
 _END = 'export "${!HADOOP_@}" "${!HDFS_@}" _name; printf "\\0"; exec /usr/bin/env -0'
 _SYNTAX_ERROR = re.compile(
     r"(?m)^.*(?<!: eval)(?<!: command substitution)(?<! trap)(?<!: -c): line \d+: "
-    r"(syntax error(:| near)|unexpected |(syntax error in )?conditional ).*"
+    r"(syntax error(:| near)|unexpected |(syntax error in )?conditional |warning: here-doc).*"
 )
 """Only bash's message reveals a syntax error in a file that a script includes. An error in `eval`,
-backticks, a trap or `bash -c` skips no later line. Bash marks it, as in `FILE: eval: line 3`."""
+backticks, a trap or `bash -c` does not end its file. Bash marks it, as in `FILE: eval: line 3`."""
 
 
 class BrokenScript(ConfigError):

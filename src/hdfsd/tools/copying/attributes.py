@@ -88,9 +88,10 @@ class HandleAttributes:
             self._files().set_mode(self._target.path, mode)
         return replace(present, mode=mode)
 
-    def may_change_access(self, present: FileStatus) -> bool:
+    def changes_access(self, present: FileStatus) -> bool:
         due = attributes_to_set(self._kept, self._wanted, present)
-        return not due.isdisjoint((Kept.OWNER, Kept.GROUP, Kept.MODE, Kept.ACL))
+        changes_acl = Kept.ACL in due and self._acl_to_set(present)
+        return bool(changes_acl or due & {Kept.OWNER, Kept.GROUP, Kept.MODE})
 
     def set_first_group(self) -> None:
         """Sets the group of a new file before its data, if the mode is not kept. The directory's

@@ -20,12 +20,14 @@ _Levels = Iterator[tuple[str, list[Place]]]
 
 class Pruning:
     """Deletes the target's entries that no source has. Paths are relative to the target. Failures
-    go to the copy's tally, or raise HdfsdError."""
+    go to the copy's tally, or raise HdfsdError. If the copy has already failed, nothing is deleted,
+    and the directories of those entries are marked as outdated instead."""
 
     def __init__(self, copy: TreeCopy, target: Place, excludes: Callable[[str], bool]) -> None:
         """`excludes` says whether a filter matches a source of a path."""
         self._copy, self._rules, self._tally = copy, copy.rules, copy.tally
         self._target, self._excludes_source = target, excludes
+        self._only_marks = bool(copy.tally.failure)
 
     def follow(self, source: Place) -> None:
         """Prunes the copy of one directory."""
@@ -55,15 +57,14 @@ class Pruning:
         def find(name: str) -> list[Source]:
             return [(one / name, found) for one, ask in lookups.items() if (found := ask(name))]
 
-        with self._copy.recording_failure(sources[0]):
+        target = self._target / path
+        with self._copy.recording_failure(sources[0]), self._copy.updating(target):
             deletions = self._tally.events[DELETE]
             yield from self._prune(path, find, sources)
-            has_deleted = self._tally.events[DELETE] > deletions and not self._rules.dry_run
-            # After a failure, a wider mode could expose a file that should have been deleted.
-            if path and has_deleted and not self._tally.failure:
+            if path and self._tally.events[DELETE] > deletions and not self._rules.dry_run:
                 for source in sources:  # The deletions have changed the time of the directory.
                     if not self._rules.excludes(str(source)) and (status := source.status()):
-                        Attributes(self._rules, source, status, self._target / path).apply()
+                        self._copy.apply(Attributes(self._rules, source, status, target), target)
 
     def _prune(
         self, directory: str, find: Callable[[str], Sequence[Source]], sources: Sequence[Place] = ()
@@ -75,7 +76,8 @@ class Pruning:
                 if is_directory and (below := [one for one, it in found if it.is_directory]):
                     yield path, below
             elif all(is_missing(source / name) for source in sources):
-                with self._copy.recording_failure(self._target / path):
+                extra = self._target / path
+                with self._copy.recording_failure(extra), self._copy.updating(extra.parent):
                     self._delete(path, is_directory)
 
     def _delete(self, path: str, is_directory: bool) -> None:
@@ -84,6 +86,9 @@ class Pruning:
             parts = deletable(path, is_directory, self._children, self._excludes)
         for part in parts:
             self._tally.check()
+            if self._only_marks:
+                self._copy.mark_outdated((self._target / part).parent)
+                continue
             if not self._rules.dry_run:
                 (self._target / part).handle.delete()
             self._tally.add(DELETE, self._target / part)

@@ -234,8 +234,6 @@ class Replay:
             elif path in differing or present is None or not _looks_alike(status, present):
                 copy.add(source, status, target, skipped=separate)
         copy.wait()
-        if self._tally.failure:  # The wider mode of a directory could expose an outdated file.
-            return
         # A replaced file has changed the time of its directory.
         for path, status in self._wanted(set(map(posixpath.dirname, touched)) - directories.keys()):
             directories[path] = Attributes(
@@ -244,7 +242,7 @@ class Replay:
         for path, attributes in directories.items():
             self._tally.check()
             if (path or self._with_top) and not self._is_excluded(path):
-                attributes.apply()
+                copy.apply(attributes, self._target / path)
 
     def _top_of_excluded(self, path: str) -> str:
         """Returns the highest directory in the unbroken chain of excluded directories above `path`,

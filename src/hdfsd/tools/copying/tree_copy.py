@@ -6,17 +6,18 @@ So memory does not grow with the number of files.
 
 from __future__ import annotations
 
+import logging
 import os
 import queue
 import threading
 from collections.abc import Callable, Container, Iterator
-from contextlib import AbstractContextManager, closing, contextmanager, suppress
+from contextlib import AbstractContextManager, closing, contextmanager, nullcontext, suppress
 from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 from typing import Any, Self
 
-from hdfsd.base.errors import FileNotFound, IOFault
+from hdfsd.base.errors import HdfsdError, IOFault
 from hdfsd.client.fs.filesystem_types import FileStatus
 from hdfsd.client.fs.runners import BatchingRunner
 from hdfsd.tools.copying.attributes import Attributes
@@ -26,6 +27,8 @@ from hdfsd.tools.copying.places import Clients, Place
 from hdfsd.tools.copying.rules import Rules
 from hdfsd.tools.copying.shared_clients import SharedClients
 from hdfsd.tools.copying.tally import MKDIR, Tally, Unreadable, reading
+
+log = logging.getLogger(__name__)
 
 LISTED_MAX = 10_000
 """The most entries of a directory that are remembered. Any others are looked up one by one."""
@@ -69,8 +72,8 @@ class TreeCopy:
         self, clients: Clients, rules: Rules, tally: Tally, job: str, *, opens_later: bool = False
     ) -> None:
         """`job` is the same for all runs of a command. A run deletes the temporary files of its
-        predecessors, and leaves those of other jobs alone. With `opens_later`, no existing
-        directory admits further users before `open_directories`."""
+        predecessors, and leaves those of other jobs alone. With `opens_later`, the walk
+        leaves the directories whose rights change to `open_directories`."""
         self.rules, self.tally, self.job = rules, tally, job
         self._clients, self._prefix = clients, temporary_prefix(job)
         # While one half of the workers waits for the NameNode, the other can move data.
@@ -83,7 +86,10 @@ class TreeCopy:
         self._held: list[Entry] = []
         """The directories with a child that another call of `add` copies, once for each child."""
         self._opens_later = opens_later
-        self._unopened: list[Entry] = []
+        self.unopened: list[Entry] = []
+        self._outdated: set[Place] = set()
+        """The target's directories with an entry below them that could not be updated or
+        deleted."""
 
     def __enter__(self) -> Self:
         return self
@@ -107,12 +113,36 @@ class TreeCopy:
         self.tally.check()
 
     def open_directories(self) -> None:
-        """Gives their attributes to the directories that `opens_later` has kept closed."""
-        self._opens_later = False
-        for directory in self._unopened:
+        """Gives their attributes to the directories that `opens_later` has left out."""
+        for directory in self.unopened:
             with self.recording_failure(directory.source):
                 self.tally.check()
-                self._complete(directory)
+                self.apply(self._attributes(directory), directory.target)
+
+    def mark_outdated(self, directory: Place) -> None:
+        """Notes that a directory of the target keeps an entry that the source does not have in this
+        form."""
+        with self._counting:
+            while directory not in self._outdated:
+                self._outdated.add(directory)
+                directory = directory.parent
+
+    @contextmanager
+    def updating(self, directory: Place) -> Iterator[None]:
+        """Marks a directory of the target as outdated if the block fails."""
+        try:
+            yield
+        except Exception:
+            self.mark_outdated(directory)
+            raise
+
+    def apply(self, attributes: Attributes, directory: Place) -> None:
+        """Gives a directory its attributes, unless new rights could expose an outdated entry."""
+        present = directory.status() if directory in self._outdated else None
+        if present and attributes.changes_access(present):
+            log.warning("%r gets no new rights while it has an outdated entry", str(directory))
+        else:
+            attributes.apply()
 
     def recording_failure(self, place: Place) -> AbstractContextManager[None]:
         return self.tally.recording_failure(place, ignores_unreadable=self.rules.ignores_unreadable)
@@ -170,6 +200,9 @@ class TreeCopy:
                 else:
                     yield Entry(source, status, target, present, directory)
             is_walked = True
+        self.tally.check()
+        if not is_walked and directory.present and not _is_empty(directory.target):
+            self.mark_outdated(directory.target)
         directory.gets_attributes &= is_walked and directory.find is not None
         directory.find = None
         self._finish(directory)
@@ -246,15 +279,9 @@ class TreeCopy:
                 self._files.task_done()
 
     def _update(self, copier: FileCopier, file: Entry) -> None:
-        _require_same_kind(file)
-        try:
+        with self.updating(file.target.parent) if file.present else nullcontext():
+            _require_same_kind(file)
             copier.update(file.source, file.status, file.target, file.present)
-        except Unreadable:
-            # The copy goes on to open the directories above, while the outdated file stays.
-            if self.rules.ignores_unreadable and file.present and not self.rules.dry_run:
-                with suppress(FileNotFound):
-                    self._attributes(file).restrict(file.present)
-            raise
 
     def _finish(self, directory: Entry | None) -> None:
         """Counts one finished part of a directory. The attributes follow the last part, because
@@ -276,12 +303,10 @@ class TreeCopy:
 
     def _complete(self, directory: Entry) -> None:
         attributes, present = self._attributes(directory), directory.present
-        if present is None:
-            attributes.apply()
-        elif self._opens_later and attributes.may_change_access(present):
-            self._unopened.append(directory)
-        elif not self.tally.failure:  # Otherwise a wider mode could expose an outdated file.
-            attributes.apply()
+        if self._opens_later and present and attributes.changes_access(present):
+            self.unopened.append(directory)
+        else:
+            self.apply(attributes, directory.target)
 
 
 def _schedule_as_batch() -> None:
@@ -290,6 +315,12 @@ def _schedule_as_batch() -> None:
     with suppress(AttributeError, OSError):
         if os.sched_getscheduler(0) == os.SCHED_OTHER:
             os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
+
+
+def _is_empty(directory: Place) -> bool:
+    with suppress(HdfsdError, OSError):
+        return not any(directory.handle.entries())
+    return False
 
 
 def _source_entries(directory: Place) -> Iterator[FileStatus]:

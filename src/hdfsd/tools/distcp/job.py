@@ -182,7 +182,8 @@ class Job:
                     copy.wait()  # `add` would delete the temporary files that are still in use.
                 copy.add(source, status, target / name, with_top=with_top or bool(name))
             copy.wait()
-            if deletes and not (is_one_file or self._tally.failure) and target.status():
+            needs_pruning = copy.unopened or not self._tally.failure
+            if deletes and needs_pruning and not is_one_file and target.status():
                 pruning = Pruning(copy, target, sources.excludes)
                 if sources.only:
                     pruning.follow(sources.only)
@@ -190,7 +191,7 @@ class Job:
                     pruning.merge(lambda name: sources.tops.get(name, ()))
                 copy.open_directories()
                 if with_top and not (names[0] or rules.dry_run or self._tally.failure):
-                    Attributes(rules, first, first_status, target).apply()
+                    copy.apply(Attributes(rules, first, first_status, target), target)
 
     def _replay(self, start: str, end: str) -> None:
         if len(self._sources) > 1:
@@ -244,7 +245,7 @@ class Job:
         if not self._tally.failure:
             filling.handle.delete()
             if self._request.updates_root:
-                Attributes(self._rules, source, status, target).apply()
+                copy.apply(Attributes(self._rules, source, status, target), target)
 
     def _plan(self, rules: Rules, source: Place, start: str, end: str) -> Changes:
         """Returns the changes that take the target from the state `start` to `end`."""

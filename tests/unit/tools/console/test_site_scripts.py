@@ -68,13 +68,16 @@ def test_a_failing_script_stops_a_command_only_if_it_has_protections(
 
 @pytest.mark.parametrize(
     "slip",
-    ["fi", "if true; then", 'A="b', "[[ a b ]]", "[[ -f ]]", "[[ a = b", "echo -n 'Using: '\nfi"],
+    [
+        *("fi", "if true; then", 'A="b', "[[ a b ]]", "[[ -f ]]", "[[ a = b"),
+        *("echo -n 'Using: '\nfi", ": <<EOF\n  EOF"),
+    ],
 )
 @pytest.mark.parametrize("name", ["hdfs-env.sh", "included.sh"])
 def test_a_syntax_error_drops_no_protection(tmp_path: Path, name: str, slip: str) -> None:
     (tmp_path / "hdfs-env.sh").write_text(f". {tmp_path}/included.sh\ntrue\n")
     (tmp_path / name).write_text(f"{slip}\nHDFS_ZKFC_OPTS=-Dzookeeper.client.secure=true\n")
-    with pytest.raises(ConfigError, match=rf"{name}: line \d+: .*(expected|conditional)"):
+    with pytest.raises(ConfigError, match=rf"{name}: line \d+: .*(expected|conditional|wanted)"):
         adopt_protections(str(tmp_path), "zkfc")
 
 

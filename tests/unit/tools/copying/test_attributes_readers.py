@@ -180,9 +180,9 @@ def world() -> Iterator[MemoryClusters]:
 
 @pytest.mark.parametrize("pattern", ["", ".*/x"])
 @pytest.mark.parametrize("opened", ["/s", "/s/x"])
-@pytest.mark.parametrize("is_refused", [False, True])
+@pytest.mark.parametrize("refused", ["", "delete", "create"])
 def test_a_directory_opens_only_after_its_deletions(
-    world: MemoryClusters, tmp_path: Path, is_refused: bool, opened: str, pattern: str
+    world: MemoryClusters, tmp_path: Path, refused: str, opened: str, pattern: str
 ) -> None:
     source, target = world.place("hdfs://east/s"), world.place("hdfs://west/t")
     (filters := tmp_path / "filters").write_text(pattern)
@@ -191,19 +191,38 @@ def test_a_directory_opens_only_after_its_deletions(
     source.hdfs.set_mode(opened, 0o700)
     assert distcp(*words).code == 0
     (source / "x/y/secret").handle.delete()
+    build(source, {"new": b"last"})
     source.hdfs.set_mode(opened, 0o755)
 
     def refuse(authority: str, method: str, request: Any) -> None:
-        if method == "delete":
+        if method == refused:
             raise AccessControl("Permission denied")
 
-    if is_refused:
+    if refused:
         world.before_call = refuse
         assert distcp(*words).code == 25
-        assert not readable(world, target)
+        assert ("bob", b"data") not in readable(world, target)
     with watched(world, source, target):
         assert distcp(*words).code == 0
     assert readable(world, target) == readable(world, source) != set()
+
+
+@pytest.mark.parametrize("has_entries", [False, True])
+def test_an_unreadable_directory_keeps_its_parent_closed_if_its_copy_has_entries(
+    world: MemoryClusters, has_entries: bool
+) -> None:
+    source, target = world.place("hdfs://east/s"), world.place("hdfs://west/t")
+    build(source, {"x/y": None})
+    build(target, {"x/y/f": b"data"} if has_entries else {"x/y": None})
+    target.hdfs.set_mode("/t/x", 0o700)
+
+    def refuse(authority: str, method: str, request: Any) -> None:
+        if method == "getListing" and request.src == "/s/x/y":
+            raise AccessControl("Permission denied")
+
+    world.before_call = refuse
+    assert distcp("-update", "-i", "-p", source, target).code == 0
+    assert target.hdfs.status("/t/x").mode == (0o700 if has_entries else 0o755)
 
 
 def test_an_owner_updates_a_directory_that_was_read_only(world: MemoryClusters) -> None:
@@ -223,7 +242,7 @@ def test_an_owner_updates_a_directory_that_was_read_only(world: MemoryClusters) 
 
 
 @pytest.mark.parametrize("pattern", ["", ".*/x"])
-@pytest.mark.parametrize("line", ["-update", "-update -diff s1 s2"])
+@pytest.mark.parametrize("line", ["-update", "-update -delete", "-update -diff s1 s2"])
 @pytest.mark.parametrize(("option", "failing"), [("", "west"), ("", "east"), ("-i", "east")])
 def test_a_directory_exposes_no_file_whose_update_has_failed(
     world: MemoryClusters, tmp_path: Path, option: str, failing: str, line: str, pattern: str
@@ -232,12 +251,13 @@ def test_a_directory_exposes_no_file_whose_update_has_failed(
     source, target = world.place("hdfs://east/s"), world.place("hdfs://west/t")
     (filters := tmp_path / "filters").write_text(pattern)
     words = *option.split(), "-ppa", "-filters", filters, source, target
-    build(source, {"x/y/f": b"data"})
+    build(source, {"x/y/f": b"data", "z/f": b"open"})
     source.hdfs.set_mode("/s/x", 0o700)
     assert distcp("-update", *words).code == 0
     take_snapshot("s1", source, target)
     source.hdfs.append("/s/x/y/f", iter([b"more"]), False)
     set_acl(source / "x/y/f", "user:bob:---")
+    set_acl(source / "z", "user:eve:rwx")
     source.hdfs.set_mode("/s/x", 0o755)
     take_snapshot("s2", source)
 
@@ -250,7 +270,7 @@ def test_a_directory_exposes_no_file_whose_update_has_failed(
     code, output = distcp(*line.split(), *words)
     world.before_call = lambda *_: None
     assert (code, "FAIL" in output) == (0 if option else 25, True), output
-    assert ("bob", b"data") not in readable(world, target)
+    assert readable(world, target) == {("bob", b"open"), ("eve", b"open")}
     if not option:
         assert distcp(*line.split(), *words).code == 0
         assert readable(world, target) == readable(world, source)
