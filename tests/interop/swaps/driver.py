@@ -47,6 +47,9 @@ SETTINGS = COMMON | {
     "dfs.ls.limit": "100000",
     "ipc.client.connect.retry.interval": "200",
 }
+HADOOP_SETTINGS = {"dfs.namenode.checkpoint.check.quiet-multiplier": "0"}
+"""After one rejected upload, Hadoop's standby would send no image for 90 minutes, not even the one
+for a rollback."""
 
 
 class Operator:
@@ -213,6 +216,7 @@ class Operator:
     def _launch(self, name: str, code: str, *options: str) -> None:
         cluster, self._running[name] = self._cluster, code
         cluster.kind_of[name] = HADOOP if code == HADOOP else HDFSD
+        cluster.own_settings[name] = dict(HADOOP_SETTINGS) if code == HADOOP else {}
         source = self._releases.get(code)
         cluster.environments[name] = {"PYTHONPATH": source} if source else {}
         cluster.launch(name, *options)
