@@ -30,7 +30,9 @@ pytestmark = [pytest.mark.interop, pytest.mark.soak, pytest.mark.timeout(600)]
 
 @pytest.fixture(scope="module")
 def cluster(new_hadoop: NewHadoop) -> Iterator[MixedCluster]:
-    with MixedCluster(new_hadoop(), all_of(HADOOP, datanodes=3), KEYS) as made:
+    # An append may begin before the third replica is reported, and no DataNode could replace it.
+    keys = KEYS | {"dfs.client.block.write.replace-datanode-on-failure.policy": "NEVER"}
+    with MixedCluster(new_hadoop(), all_of(HADOOP, datanodes=3), keys) as made:
         made.create(tools=HADOOP)
         yield made
 
