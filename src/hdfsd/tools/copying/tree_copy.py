@@ -272,16 +272,16 @@ class TreeCopy:
         with closing(self._clients):
             while (file := self._files.get()) is not None:
                 self._room.release()
-                with self.recording_failure(file.source):
+                replacing = self.updating(file.target.parent) if file.present else nullcontext()
+                with self.recording_failure(file.source), replacing:
                     self.tally.check()
                     self._update(copier, file)
                 self._finish(file.parent)
                 self._files.task_done()
 
     def _update(self, copier: FileCopier, file: Entry) -> None:
-        with self.updating(file.target.parent) if file.present else nullcontext():
-            _require_same_kind(file)
-            copier.update(file.source, file.status, file.target, file.present)
+        _require_same_kind(file)
+        copier.update(file.source, file.status, file.target, file.present)
 
     def _finish(self, directory: Entry | None) -> None:
         """Counts one finished part of a directory. The attributes follow the last part, because

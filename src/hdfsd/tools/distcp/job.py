@@ -106,7 +106,9 @@ class Job:
             self._copy(rules, target, sources, deletes=self._request.deletes)
             return
         attributes = Attributes(rules, first, status, target)
-        if isinstance(handle := target.handle, ClusterHandle):
+        if present is not None:
+            attributes.restrict(present)
+        elif isinstance(handle := target.handle, ClusterHandle):
             _touch(marker)  # One call creates the directory and the marker.
             if Kept.MODE in rules.kept.intersection(first.handle.supported):
                 handle.filesystem.set_mode(handle.path, attributes.first_mode())
@@ -114,10 +116,11 @@ class Job:
             handle.make_directory(attributes.first_mode())
             _touch(marker)
         attributes.prepare_directory()
-        self._copy(replace(rules, update=True), target, sources, deletes=False, with_top=False)
+        rules = replace(rules, update=True)
+        copy = self._copy(rules, target, sources, deletes=False, with_top=False)
         if not self._tally.failure:
             marker.handle.delete()
-            attributes.apply()
+            copy.apply(attributes, target)
 
     def _copy_atomically(self) -> None:
         target, work = self._target.resolved(), self._request.work
@@ -167,7 +170,7 @@ class Job:
         *,
         deletes: bool,
         with_top: bool = True,
-    ) -> None:
+    ) -> TreeCopy:
         names = sources.names
         first, first_status = self._sources[0]
         is_one_file = not (names[0] or first_status.is_directory)
@@ -192,6 +195,7 @@ class Job:
                 copy.open_directories()
                 if with_top and not (names[0] or rules.dry_run or self._tally.failure):
                     copy.apply(Attributes(rules, first, first_status, target), target)
+        return copy
 
     def _replay(self, start: str, end: str) -> None:
         if len(self._sources) > 1:

@@ -410,7 +410,7 @@ class Restoration(_Walk):
         if is_ours:
             self.tally.add(UPDATE, target, "an interrupted restore has left it unfinished")
         for newer in self._newer(directory):
-            with self._recording_at(newer[0]):
+            with self._recording_at(newer[0]), self.updating(target):
                 self._handle_newer(*newer)
         return self._finder(directory)
 
@@ -506,6 +506,10 @@ class Restoration(_Walk):
         is_ours = self._is_ours(directory, present)
         if not (is_ours or self.rules.overwrite):
             return difference.set_times()
+        if difference.names & RIGHTS and target in self._outdated:
+            rights = difference.describe(difference.names & RIGHTS)
+            reason = "that could expose an entry below it that was not restored"
+            return self.tally.add(NOT_KEPT, target, f"{rights}; {reason}")
         difference.compare_all(is_new=directory.present is None)
         if source in self._plan.ancestors:
             difference.names.discard(UNREAD)  # The user may only pass through this directory.

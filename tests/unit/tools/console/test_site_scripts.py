@@ -67,17 +67,20 @@ def test_a_failing_script_stops_a_command_only_if_it_has_protections(
 
 
 @pytest.mark.parametrize(
-    "slip",
+    ("slip", "message"),
     [
-        *("fi", "if true; then", 'A="b', "[[ a b ]]", "[[ -f ]]", "[[ a = b"),
-        *("echo -n 'Using: '\nfi", ": <<EOF\n  EOF"),
+        *((one, "unexpected") for one in ("fi", "if true; then", 'A="b', "echo -n 'Using: '\nfi")),
+        *((one, "conditional") for one in ("[[ a b ]]", "[[ -f ]]", "[[ a = b")),
+        (": <<EOF\n  EOF", "here-document"),
     ],
 )
 @pytest.mark.parametrize("name", ["hdfs-env.sh", "included.sh"])
-def test_a_syntax_error_drops_no_protection(tmp_path: Path, name: str, slip: str) -> None:
+def test_a_syntax_error_drops_no_protection(
+    tmp_path: Path, name: str, slip: str, message: str
+) -> None:
     (tmp_path / "hdfs-env.sh").write_text(f". {tmp_path}/included.sh\ntrue\n")
     (tmp_path / name).write_text(f"{slip}\nHDFS_ZKFC_OPTS=-Dzookeeper.client.secure=true\n")
-    with pytest.raises(ConfigError, match=rf"{name}: line \d+: .*(expected|conditional|wanted)"):
+    with pytest.raises(ConfigError, match=rf"{name}: line \d+: .*{message}"):
         adopt_protections(str(tmp_path), "zkfc")
 
 
@@ -98,9 +101,16 @@ def test_an_error_that_skips_no_line_is_tolerated(tmp_path: Path, slip: str) -> 
 
 
 @pytest.mark.parametrize("line_end", ["\n", "\r\n"])
-@pytest.mark.parametrize("slip", ["fi", 'if [[ -z "$A" ]; then :; fi', '[[ -z "$A"]]'])
+@pytest.mark.parametrize(
+    ("slip", "message"),
+    [
+        ("fi", "syntax error"),
+        ('if [[ -z "$A" ]; then :; fi', "syntax error"),
+        ('[[ -z "$A"]]', "unexpected EOF"),
+    ],
+)
 def test_a_syntax_error_prevents_a_stop_only_if_no_daemon_is_found(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str], slip: str, line_end: str
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], slip: str, message: str, line_end: str
 ) -> None:
     def run(mode: str) -> int:
         return main(["--config", str(tmp_path), "--daemon", mode, "zkfc"])
@@ -108,7 +118,7 @@ def test_a_syntax_error_prevents_a_stop_only_if_no_daemon_is_found(
     lines = f"HADOOP_PID_DIR={tmp_path}", "HADOOP_IDENT_STRING=ann", slip, ""
     (tmp_path / "hadoop-env.sh").write_text(line_end.join(lines))
     assert [run("start"), run("stop"), run("status")] == [1, 1, 1]
-    assert f"{tmp_path}/hadoop-env.sh: line 3: " in capsys.readouterr().err
+    assert f"{tmp_path}/hadoop-env.sh: line 3: {message}" in capsys.readouterr().err
     (pid_file := tmp_path / "hadoop-ann-zkfc.pid").touch()
     assert run("stop") == 1
     with subprocess.Popen([sys.executable, "-c", "input()", "zkfc"], stdin=subprocess.PIPE) as zkfc:

@@ -225,6 +225,25 @@ def test_an_unreadable_directory_keeps_its_parent_closed_if_its_copy_has_entries
     assert target.hdfs.status("/t/x").mode == (0o700 if has_entries else 0o755)
 
 
+def test_a_continued_first_copy_stays_closed_above_an_outdated_file(world: MemoryClusters) -> None:
+    source, target = world.place("hdfs://east/s"), world.place("hdfs://west/t")
+    build(source, {"secret": b"data", "other": b"more"})
+    source.hdfs.set_mode("/s", 0o700)
+
+    def refuse(authority: str, method: str, request: Any) -> None:
+        if method == "getBlockLocations" and request.src == unreadable:
+            raise AccessControl("Permission denied")
+
+    unreadable, world.before_call = "/s/other", refuse
+    assert distcp("-p", source, target).code == 25
+    source.hdfs.set_mode("/s/secret", 0o600)
+    source.hdfs.set_mode("/s", 0o755)
+    unreadable = "/s/secret"
+    assert distcp("-i", "-p", source, target).code == 0
+    world.before_call = lambda *_: None
+    assert readable(world, target) <= readable(world, source)
+
+
 def test_an_owner_updates_a_directory_that_was_read_only(world: MemoryClusters) -> None:
     source, target = world.place("hdfs://east/s"), world.place("hdfs://west/t")
     for top in source, target:

@@ -84,6 +84,23 @@ def test_a_directory_with_a_writer_stays(table: Place) -> None:
     assert tree_of(table)["y=3/p9"] == b"new"
 
 
+@pytest.mark.parametrize(("option", "name"), [("--overwrite", "p0"), ("--exact", "newer")])
+def test_a_directory_stays_closed_above_an_entry_that_has_failed(
+    table: Place, option: str, name: str
+) -> None:
+    before = everything(table)
+    take_snapshot("s", table.parent)
+    table.hdfs.set_mode("/data/t", 0o700)
+    table.hdfs.set_mode("/data/t/y=2", 0o700)
+    (table / "y=1" / name).handle.delete()
+    with table.hdfs.create(f"/data/t/y=1/{name}", plain_file(0o22)) as writer:
+        writer.write(b"secret")
+        assert "NOT KEPT: /data/t - mode 755; that" in snapshots(f"restore /data/t {option}", 1)
+        assert (mode_of(table), mode_of(table / "y=2")) == (0o700, 0o755)
+    snapshots(f"restore /data/t {option}")
+    assert everything(table) == before
+
+
 @pytest.mark.parametrize("is_deleted", [False, True])
 def test_a_file_that_was_open_is_named(table: Place, is_deleted: bool) -> None:
     with table.hdfs.create("/data/t/log", plain_file(0o22)) as writer:
