@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import os
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
@@ -25,6 +26,7 @@ from hdfsd.client.fs.filesystems import APPEND, NEW_BLOCK, HdfsFileSystem
 from hdfsd.client.new_file import NewFile
 from hdfsd.protocol.wire.messages import Message, client_namenode
 from hdfsd.tools.copying.places import Clients, Place
+from hdfsd.tools.mirror.lock import Lock
 from tests.support.fakes.small_namenode import HandlerRig, block_of, call, extended
 
 SUPERUSER = "hdfs"
@@ -174,6 +176,11 @@ def memory_clusters(keys: dict[str, str] | None = None) -> Iterator[MemoryCluste
                 raise IOFault(f"Could not obtain block of {path}")
             yield data
 
+    def name_lock(lock: Lock, file: Place, init: Callable[..., None] = Lock.__init__) -> None:
+        """A mirror's lock holds for the whole machine, where other processes use the same URIs."""
+        init(lock, file)
+        lock._name += f"-{os.getpid()}"
+
     methods: dict[str, Callable[..., object]] = {
         "_send": lambda client, name, request, **_: world.serve(client._authority, name, request),
         "_writer": writer,
@@ -188,4 +195,5 @@ def memory_clusters(keys: dict[str, str] | None = None) -> Iterator[MemoryCluste
     with pytest.MonkeyPatch.context() as patches, closing(world.clients):
         for name, method in methods.items():
             patches.setattr(HdfsFileSystem, name, method)
+        patches.setattr(Lock, "__init__", name_lock)
         yield world
