@@ -93,6 +93,13 @@ class HandleAttributes:
         changes_acl = Kept.ACL in due and self._acl_to_set(present)
         return bool(changes_acl or due & {Kept.OWNER, Kept.GROUP, Kept.MODE})
 
+    def could_admit_more(self, present: FileStatus) -> bool:
+        """Returns whether the source's group, ACL or mode could let further users read a
+        directory."""
+        due = attributes_to_set(self._kept, self._wanted, present)
+        gains = Kept.MODE in due and self._wanted.mode & ~present.mode & 0o055
+        return bool(gains or Kept.GROUP in due or (Kept.ACL in due and self._acl_to_set(present)))
+
     def set_first_group(self) -> None:
         """Sets the group of a new file before its data, if the mode is not kept. The directory's
         group could otherwise read the unfinished file. WebHDFS is left out, because it creates a
@@ -139,6 +146,12 @@ class HandleAttributes:
             if Kept.GROUP in self._kept and present.group != self._status.group:
                 present = self.restrict(present)  # The new group must not get the old one's rights.
             self._set(self._kept, self._wanted, present)
+
+    def apply_without_opening(self) -> None:
+        """Sets the attributes that differ, apart from the group, the ACL and the mode."""
+        if self._lacks_xattrs:
+            self._copy_xattrs()
+        self._set(self._kept - {Kept.GROUP, Kept.ACL, Kept.MODE}, self._wanted, self._present())
 
     def impose(self) -> None:
         """Sets the attributes without a look at the target, as Hadoop's shell does. Raises

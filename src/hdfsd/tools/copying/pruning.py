@@ -20,8 +20,8 @@ _Levels = Iterator[tuple[str, list[Place]]]
 
 class Pruning:
     """Deletes the target's entries that no source has. Paths are relative to the target. Failures
-    go to the copy's tally, or raise HdfsdError. If the copy has already failed, nothing is deleted,
-    and the directories of those entries are marked as outdated instead."""
+    go to the copy's tally, or raise HdfsdError. If the copy has already failed, nothing is deleted;
+    the directories with an extra entry are marked as outdated instead."""
 
     def __init__(self, copy: TreeCopy, target: Place, excludes: Callable[[str], bool]) -> None:
         """`excludes` says whether a filter matches a source of a path."""

@@ -229,7 +229,7 @@ class Replay:
             elif present is not None and status.is_directory:
                 directories[path] = Attributes(copy.rules, source, status, target)
                 if path or self._with_top:
-                    directories[path].restrict(present)
+                    copy.restrict(directories[path], target, present)
                 directories[path].prepare_directory(present)
             elif path in differing or present is None or not _looks_alike(status, present):
                 copy.add(source, status, target, skipped=separate)

@@ -6,7 +6,6 @@ So memory does not grow with the number of files.
 
 from __future__ import annotations
 
-import logging
 import os
 import queue
 import threading
@@ -27,8 +26,6 @@ from hdfsd.tools.copying.places import Clients, Place
 from hdfsd.tools.copying.rules import Rules
 from hdfsd.tools.copying.shared_clients import SharedClients
 from hdfsd.tools.copying.tally import MKDIR, Tally, Unreadable, reading
-
-log = logging.getLogger(__name__)
 
 LISTED_MAX = 10_000
 """The most entries of a directory that are remembered. Any others are looked up one by one."""
@@ -72,8 +69,8 @@ class TreeCopy:
         self, clients: Clients, rules: Rules, tally: Tally, job: str, *, opens_later: bool = False
     ) -> None:
         """`job` is the same for all runs of a command. A run deletes the temporary files of its
-        predecessors, and leaves those of other jobs alone. With `opens_later`, the walk
-        leaves the directories whose rights change to `open_directories`."""
+        predecessors, and leaves those of other jobs alone. With `opens_later`, a directory
+        that needs other rights gets its attributes only in `open_directories`."""
         self.rules, self.tally, self.job = rules, tally, job
         self._clients, self._prefix = clients, temporary_prefix(job)
         # While one half of the workers waits for the NameNode, the other can move data.
@@ -90,6 +87,8 @@ class TreeCopy:
         self._outdated: set[Place] = set()
         """The target's directories with an entry below them that could not be updated or
         deleted."""
+        self._narrowed: set[Place] = set()
+        """The directories that every user could read until `restrict` narrowed them."""
 
     def __enter__(self) -> Self:
         return self
@@ -113,15 +112,15 @@ class TreeCopy:
         self.tally.check()
 
     def open_directories(self) -> None:
-        """Gives their attributes to the directories that `opens_later` has left out."""
+        """Gives their attributes to the directories that `opens_later` has postponed."""
         for directory in self.unopened:
             with self.recording_failure(directory.source):
                 self.tally.check()
                 self.apply(self._attributes(directory), directory.target)
 
     def mark_outdated(self, directory: Place) -> None:
-        """Notes that a directory of the target keeps an entry that the source does not have in this
-        form."""
+        """Notes that a directory of the target has a stale or extra entry. The mark also applies to
+        all directories above it."""
         with self._counting:
             while directory not in self._outdated:
                 self._outdated.add(directory)
@@ -137,12 +136,31 @@ class TreeCopy:
             raise
 
     def apply(self, attributes: Attributes, directory: Place) -> None:
-        """Gives a directory its attributes, unless new rights could expose an outdated entry."""
-        present = directory.status() if directory in self._outdated else None
-        if present and attributes.changes_access(present):
-            log.warning("%r gets no new rights while it has an outdated entry", str(directory))
-        else:
+        """Gives a directory its attributes, but no rights that could expose an outdated entry."""
+        if self.may_open(attributes, directory):
             attributes.apply()
+        else:
+            attributes.apply_without_opening()
+
+    def may_open(self, attributes: Attributes, directory: Place) -> bool:
+        """Returns whether a directory can get its rights without showing an outdated entry to
+        further users. A refusal is recorded as a failure, which `-i` does not excuse."""
+        if directory not in self._outdated or directory in self._narrowed:
+            return True
+        present = directory.status()
+        is_safe = not present or _is_public(present) or not attributes.could_admit_more(present)
+        with self.recording_failure(directory):
+            if not is_safe:
+                raise HdfsdError(
+                    "it stays closed until its outdated entries are updated or deleted"
+                )
+        return is_safe
+
+    def restrict(self, attributes: Attributes, directory: Place, present: FileStatus) -> None:
+        """Takes from an existing directory the rights that must not apply to its new entries."""
+        restricted = attributes.restrict(present)
+        if _is_public(present) and not _is_public(restricted):
+            self._narrowed.add(directory)
 
     def recording_failure(self, place: Place) -> AbstractContextManager[None]:
         return self.tally.recording_failure(place, ignores_unreadable=self.rules.ignores_unreadable)
@@ -231,7 +249,7 @@ class TreeCopy:
                 directory.target.handle.make_directory(attributes.first_mode())
                 directory.is_created = True
             elif directory.gets_attributes:
-                attributes.restrict(directory.present)
+                self.restrict(attributes, directory.target, directory.present)
             if directory.gets_attributes or directory.source.is_raw:
                 attributes.prepare_directory()
         if directory.present is None:
@@ -315,6 +333,10 @@ def _schedule_as_batch() -> None:
     with suppress(AttributeError, OSError):
         if os.sched_getscheduler(0) == os.SCHED_OTHER:
             os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
+
+
+def _is_public(directory: FileStatus) -> bool:
+    return directory.mode & 0o055 == 0o055 and not directory.has_acl
 
 
 def _is_empty(directory: Place) -> bool:

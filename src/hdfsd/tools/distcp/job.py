@@ -118,9 +118,9 @@ class Job:
         attributes.prepare_directory()
         rules = replace(rules, update=True)
         copy = self._copy(rules, target, sources, deletes=False, with_top=False)
-        if not self._tally.failure:
+        if not self._tally.failure and copy.may_open(attributes, target):
             marker.handle.delete()
-            copy.apply(attributes, target)
+            attributes.apply()
 
     def _copy_atomically(self) -> None:
         target, work = self._target.resolved(), self._request.work
@@ -236,8 +236,9 @@ class Job:
             if self._rules.dry_run:
                 replay.describe()
                 return
-            if self._request.updates_root:
-                Attributes(rules, source, status, target).restrict(_existing(target))
+            top = Attributes(rules, source, status, target) if self._request.updates_root else None
+            if top:
+                copy.restrict(top, target, _existing(target))
             if not is_filling:
                 _touch(detaching)
                 replay.detach()
@@ -246,10 +247,10 @@ class Job:
             if is_filling:
                 replay.tidy()
             replay.fill()
-        if not self._tally.failure:
+        if not self._tally.failure and (not top or copy.may_open(top, target)):
             filling.handle.delete()
-            if self._request.updates_root:
-                copy.apply(Attributes(self._rules, source, status, target), target)
+            if top:
+                top.apply()
 
     def _plan(self, rules: Rules, source: Place, start: str, end: str) -> Changes:
         """Returns the changes that take the target from the state `start` to `end`."""

@@ -322,6 +322,8 @@ class _Inside:
     way: Way
     refusal: str = ""
     """The reason why nothing may be added to the directory, if there is one."""
+    opens: bool = False
+    """Whether the snapshot's rights admit users whom the existing directory has kept out."""
 
 
 class Restoration(_Walk):
@@ -450,6 +452,7 @@ class Restoration(_Walk):
             return bool(inside(present).gaps) or way.shows_more_names(present, earlier)
 
         final = difference.access
+        opens = not is_ours and bool(Way(way.caller).behind(earlier).once_behind(path, final).gaps)
         if directory.gets_attributes:
             is_locked = final.mode & 0o700 != 0o700
             if not self.rules.dry_run:
@@ -465,7 +468,7 @@ class Restoration(_Walk):
                 f"it is missing, but more users can read {wider} than in the snapshot. Restore that"
                 " directory with --overwrite, or restore --to a path in a new directory"
             )
-        directory.note = _Inside(inside(final), refusal)
+        directory.note = _Inside(inside(final), refusal, opens)
 
     def _live_path(self, source: Place) -> str:
         directory = self._plan.history.directory
@@ -506,13 +509,13 @@ class Restoration(_Walk):
         is_ours = self._is_ours(directory, present)
         if not (is_ours or self.rules.overwrite):
             return difference.set_times()
-        if difference.names & RIGHTS and target in self._outdated:
-            rights = difference.describe(difference.names & RIGHTS)
-            reason = "that could expose an entry below it that was not restored"
-            return self.tally.add(NOT_KEPT, target, f"{rights}; {reason}")
         difference.compare_all(is_new=directory.present is None)
         if source in self._plan.ancestors:
             difference.names.discard(UNREAD)  # The user may only pass through this directory.
+        if directory.note.opens and target in self._outdated:
+            remedy = "it stays closed until a repeated restore has replaced the entries below it"
+            names = difference.describe(difference.names)
+            return self.tally.add(NOT_KEPT, target, f"{names}; {remedy}")
         difference.resolve(self._aside.keep_xattrs)
         if difference.names:
             self.tally.add(NOT_KEPT, target, difference.describe_rest())

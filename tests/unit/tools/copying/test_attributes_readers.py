@@ -221,7 +221,7 @@ def test_an_unreadable_directory_keeps_its_parent_closed_if_its_copy_has_entries
             raise AccessControl("Permission denied")
 
     world.before_call = refuse
-    assert distcp("-update", "-i", "-p", source, target).code == 0
+    assert distcp("-update", "-i", "-p", source, target).code == (25 if has_entries else 0)
     assert target.hdfs.status("/t/x").mode == (0o700 if has_entries else 0o755)
 
 
@@ -239,9 +239,37 @@ def test_a_continued_first_copy_stays_closed_above_an_outdated_file(world: Memor
     source.hdfs.set_mode("/s/secret", 0o600)
     source.hdfs.set_mode("/s", 0o755)
     unreadable = "/s/secret"
-    assert distcp("-i", "-p", source, target).code == 0
+    assert distcp("-i", "-p", source, target).code == 25
     world.before_call = lambda *_: None
     assert readable(world, target) <= readable(world, source)
+    assert distcp("-p", source, target).code == 0
+    assert (contents(target), target.hdfs.status("/t").mode) == (contents(source), 0o755)
+
+
+@pytest.mark.parametrize("line", ["-update", "-update -delete", "-update -diff s1 s2"])
+@pytest.mark.parametrize(("before", "code", "after"), [(0o755, 0, 0o775), (0o750, 25, 0o700)])
+def test_an_outdated_file_delays_only_rights_that_could_expose_it(
+    world: MemoryClusters, line: str, before: int, code: int, after: int
+) -> None:
+    source, target = world.place("hdfs://east/s"), world.place("hdfs://west/t")
+    build(source, {"x/f": b"data", "x/old": b"gone"})
+    source.hdfs.set_mode("/s/x", before)
+    assert distcp("-update", "-pugpa", source, target).code == 0
+    take_snapshot("s1", source, target)
+    source.hdfs.append("/s/x/f", iter([b"more"]), False)
+    (source / "x/old").handle.delete()
+    set_acl(source / "x", "user:eve:rwx")
+    source.hdfs.set_owner("/s/x", "bob", None)
+    take_snapshot("s2", source)
+
+    def refuse(authority: str, method: str, request: Any) -> None:
+        if authority.startswith("east") and method == "getBlockLocations":
+            raise AccessControl("Permission denied")
+
+    world.before_call = refuse
+    assert distcp(*line.split(), "-i", "-pugpa", source, target).code == code
+    found = target.hdfs.status("/t/x")
+    assert (found.mode, found.owner, found.has_acl) == (after, "bob", not code)
 
 
 def test_an_owner_updates_a_directory_that_was_read_only(world: MemoryClusters) -> None:
@@ -288,11 +316,10 @@ def test_a_directory_exposes_no_file_whose_update_has_failed(
     world.before_call = refuse
     code, output = distcp(*line.split(), *words)
     world.before_call = lambda *_: None
-    assert (code, "FAIL" in output) == (0 if option else 25, True), output
+    assert (code, "FAIL" in output) == (25, True), output
     assert readable(world, target) == {("bob", b"open"), ("eve", b"open")}
-    if not option:
-        assert distcp(*line.split(), *words).code == 0
-        assert readable(world, target) == readable(world, source)
+    assert distcp(*line.split(), *words).code == 0
+    assert readable(world, target) == readable(world, source)
 
 
 @pytest.mark.parametrize(

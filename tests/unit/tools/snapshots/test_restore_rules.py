@@ -95,10 +95,34 @@ def test_a_directory_stays_closed_above_an_entry_that_has_failed(
     (table / "y=1" / name).handle.delete()
     with table.hdfs.create(f"/data/t/y=1/{name}", plain_file(0o22)) as writer:
         writer.write(b"secret")
-        assert "NOT KEPT: /data/t - mode 755; that" in snapshots(f"restore /data/t {option}", 1)
+        assert "NOT KEPT: /data/t - mode 755; it" in snapshots(f"restore /data/t {option}", 1)
         assert (mode_of(table), mode_of(table / "y=2")) == (0o700, 0o755)
     snapshots(f"restore /data/t {option}")
     assert everything(table) == before
+
+
+@pytest.mark.parametrize(("mode", "owner"), [(0o777, SUPERUSER), (0o755, "bob")])
+def test_a_failed_entry_delays_no_rights_that_expose_nothing(
+    table: Place, mode: int, owner: str
+) -> None:
+    take_snapshot("s", table.parent)
+    table.hdfs.set_mode("/data/t", mode)
+    table.hdfs.set_owner("/data/t", owner, None)
+    (table / "y=1/p0").handle.delete()
+    with table.hdfs.create("/data/t/y=1/p0", plain_file(0o22)):
+        assert "NOT KEPT" not in snapshots("restore /data/t --overwrite", 1)
+    assert (mode_of(table), table.hdfs.status("/data/t").owner) == (0o755, SUPERUSER)
+
+
+def test_a_repeat_finishes_the_directories_above_a_file_with_another_owner(table: Place) -> None:
+    take_snapshot("s", table.parent)
+    table.handle.delete()
+    snapshots("restore /data/t")
+    table.hdfs.set_owner("/data/t/y=1/p0", "bob", None)
+    for path in "/data/t", "/data/t/y=1":
+        table.hdfs.set_mode(path, 0o1700)
+    assert "DIFFERS: /data/t/y=1/p0" in snapshots("restore /data/t --at s", 1)
+    assert (mode_of(table), mode_of(table / "y=1")) == (0o755, 0o755)
 
 
 @pytest.mark.parametrize("is_deleted", [False, True])
