@@ -136,7 +136,8 @@ class TreeCopy:
             raise
 
     def apply(self, attributes: Attributes, directory: Place) -> None:
-        """Gives a directory its attributes, but no rights that could expose an outdated entry."""
+        """Gives a directory its attributes, but no group, ACL or mode that could expose an outdated
+        entry. The owner is always set, because the former one could read the new entries."""
         if self.may_open(attributes, directory):
             attributes.apply()
         else:
@@ -144,7 +145,8 @@ class TreeCopy:
 
     def may_open(self, attributes: Attributes, directory: Place) -> bool:
         """Returns whether a directory can get its rights without showing an outdated entry to
-        further users. A refusal is recorded as a failure, which `-i` does not excuse."""
+        further users, which holds if everybody could read it before this run. A refusal is recorded
+        as a failure, which `-i` does not excuse."""
         if directory not in self._outdated or directory in self._narrowed:
             return True
         present = directory.status()
@@ -152,7 +154,7 @@ class TreeCopy:
         with self.recording_failure(directory):
             if not is_safe:
                 raise HdfsdError(
-                    "it stays closed until its outdated entries are updated or deleted"
+                    "it gets its rights when a repeat has mended the failures below it"
                 )
         return is_safe
 

@@ -513,7 +513,7 @@ class Restoration(_Walk):
         if source in self._plan.ancestors:
             difference.names.discard(UNREAD)  # The user may only pass through this directory.
         if directory.note.opens and target in self._outdated:
-            remedy = "it stays closed until a repeated restore has replaced the entries below it"
+            remedy = "it is closed until a repeated restore has mended the failures below it"
             names = difference.describe(difference.names)
             return self.tally.add(NOT_KEPT, target, f"{names}; {remedy}")
         difference.resolve(self._aside.keep_xattrs)
