@@ -84,7 +84,9 @@ class ClientAdmin:
             within_s=within_s, within_txns=within_txns
         ):
             return client_namenode.SaveNamespaceResponseProto(saved=False)
-        await self._images.save_namespace()
+        txid = await self._images.save_namespace()
+        if self._rolling_upgrade is not None:
+            await self._rolling_upgrade.keep_if_wanted(txid)
         return client_namenode.SaveNamespaceResponseProto(saved=True)
 
     async def roll_edits(

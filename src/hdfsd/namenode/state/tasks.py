@@ -33,6 +33,11 @@ class Tasks:
             task.cancel()
         await asyncio.gather(*found, return_exceptions=True)
 
+    async def wait(self, name: str) -> None:
+        """Waits until the named task has ended in any way, if it is running."""
+        if (task := self._tasks.get(name)) is not None:
+            await asyncio.wait([task])
+
     async def end_all(self) -> None:
         await self.end(*self._tasks)
 

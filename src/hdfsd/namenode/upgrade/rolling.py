@@ -176,6 +176,15 @@ class RollingUpgrade:
             raise IOFault("Safe mode should be turned ON in order to create namespace image.")
         await self._keep(await self._images.save())
 
+    async def keep_if_wanted(self, txid: TxId) -> None:
+        """Makes an image that was just saved the rollback image, if no standby has sent one yet.
+        A start from that image would otherwise take the upgrade for one that Hadoop has rolled
+        back."""
+        is_active, image = self._state.ha_state is HAState.ACTIVE, self._storage.image_at(txid)
+        if is_active and self.wants_image and image is not None and txid >= self._start_txid:
+            self.keep(SavedImage(txid, image.path, self._storage.stored_md5(image.path)))
+            await self._tasks.wait(KEEPING)
+
     async def finalize(
         self, context: HandlerContext, call: Call
     ) -> client_namenode.RollingUpgradeInfoProto | None:

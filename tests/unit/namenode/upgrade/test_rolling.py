@@ -94,6 +94,28 @@ def test_a_second_upgrade_gets_an_image_of_its_own() -> None:
     on_virtual_time_with_two(story, **CATCH_UP_SOON)
 
 
+def test_an_image_that_precedes_the_standbys_is_kept_for_a_rollback() -> None:
+    async def story(one: LivingNameNode, two: LivingNameNode) -> None:
+        async def save() -> None:
+            await one.client.save_namespace(c.SaveNamespaceRequestProto(), call("saveNamespace"))
+
+        await one.lifecycle.become_active()
+        await save()
+        assert not kept(one)
+        await ask(one, c.START)
+        await save()
+        first = kept(one)
+        assert (await ask(one, c.QUERY)).createdRollbackImages
+        assert not two.lifecycle.rolling_upgrade.has_image
+        await save()
+        await until(lambda: two.lifecycle.rolling_upgrade.has_image)
+        assert kept(one) == first
+        await ask(one, c.FINALIZE)
+        await until(lambda: not kept(one) + kept(two))
+
+    on_virtual_time_with_two(story, dfs__ha__tail_edits__period="2s")
+
+
 def test_a_checkpoint_of_the_same_transaction_does_not_prevent_the_rollback_image() -> None:
     async def story(made: LivingNameNode) -> None:
         images, upgrade = made.lifecycle.images, made.lifecycle.rolling_upgrade
