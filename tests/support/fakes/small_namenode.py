@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 from itertools import count
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import AsyncMock
 
 from hdfsd.base.config.configuration import Configuration
 from hdfsd.base.config.settings.namenode import NameNodeSettings
@@ -202,7 +203,7 @@ class HandlerRig:
             self.context.block_access = BlockAccess(self.settings, self.state, self.clock, dice)
         self.images = RecordedImages()
         self.tokens = DelegationTokens(self.context, self.settings.delegation_tokens, FakeLogin())
-        no_upgrades: Any = SimpleNamespace(info=lambda: None)
+        no_upgrades: Any = SimpleNamespace(info=lambda: None, keep_if_wanted=AsyncMock())
         self.client = ClientService(
             self.context,
             self.settings.server_defaults,
