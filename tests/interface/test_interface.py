@@ -21,8 +21,6 @@ pytestmark = [pytest.mark.system, pytest.mark.timeout(300)]
 RECORDED = Path(__file__).with_name("recorded.json")
 OF_THE_EXTENSION = re.compile(r"Native(Answered|Declined)$|hdfsd_rpc_native_calls_total")
 """These counters exist only once the optional extension has been offered such a call."""
-WITHDRAWN = re.compile(r" SyncBlockOp|^fsck /missing: 0$")
-"""The changelog announces the end of these."""
 
 
 @pytest.fixture(scope="module")
@@ -32,9 +30,8 @@ def offered(cluster: Any) -> Interface:
 
 def test_what_the_last_release_offered_is_still_there(offered: Interface) -> None:
     recorded = json.loads(RECORDED.read_text())
-    is_excused = re.compile(f"{OF_THE_EXTENSION.pattern}|{WITHDRAWN.pattern}").search
     lost = {
-        part: sorted(filterfalse(is_excused, set(names) - offered[part]))
+        part: sorted(filterfalse(OF_THE_EXTENSION.search, set(names) - offered[part]))
         for part, names in recorded.items()
     }
     assert {part: names for part, names in lost.items() if names} == {}
