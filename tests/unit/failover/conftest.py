@@ -1,9 +1,8 @@
-"""Test doubles for the failover drivers: a lock service, NameNodes and virtual time."""
+"""Test doubles for the failover drivers: a lock service and NameNodes."""
 
 from __future__ import annotations
 
 import asyncio
-import heapq
 import json
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -30,28 +29,9 @@ from hdfsd.failover.controller import FailoverController
 from hdfsd.failover.policy import ServiceState
 from hdfsd.protocol.wire.extension_ids import CATCH_UP
 from hdfsd.protocol.wire.status_texts import IN_SAFE_MODE
+from tests.support.fakes.virtual_loop import VirtualLoop
 
 ZKFC_PORT = 8019
-
-
-class VirtualLoop(asyncio.SelectorEventLoop):
-    """Time stands still while callbacks are ready, then jumps to the next timer."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.now_s = 0.0
-
-    def time(self) -> float:
-        return self.now_s
-
-    def _run_once(self) -> None:
-        ready, scheduled = self._ready, self._scheduled  # type: ignore[attr-defined]
-        while scheduled and scheduled[0]._cancelled:
-            heapq.heappop(scheduled)._scheduled = False
-        if not ready:
-            assert scheduled, "everybody waits, and nothing will happen"
-            self.now_s = max(self.now_s, scheduled[0]._when)
-        super()._run_once()  # type: ignore[misc]
 
 
 class Ensemble:

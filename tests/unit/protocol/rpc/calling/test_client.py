@@ -23,6 +23,7 @@ from hdfsd.protocol.rpc.connection import Caller, Output, Request, ServerConnect
 from hdfsd.protocol.rpc.frames import failure_frame, success_frame
 from hdfsd.protocol.wire.messages import Message, client_namenode
 from hdfsd.protocol.wire.services import CLIENT_PROTOCOL
+from tests.support.fakes.virtual_loop import VirtualLoop
 
 pytestmark = pytest.mark.usefixtures("both_twins")
 
@@ -141,7 +142,7 @@ def run(story: Callable[[World], Awaitable[None]], **options: Any) -> None:
         finally:
             await world.client.close()
 
-    asyncio.run(whole())
+    asyncio.run(whole(), loop_factory=VirtualLoop)
 
 
 async def turns(count: int = 4) -> None:
@@ -359,26 +360,22 @@ def test_a_connection_is_kept_while_others_wait_or_are_answered_on_it() -> None:
     run(story)
 
 
-def test_a_pause_of_this_process_is_not_taken_from_the_deadline(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_a_pause_of_this_process_is_not_taken_from_the_deadline() -> None:
     """After a SIGSTOP and SIGCONT, deadlines have passed, but answers may wait in the socket."""
 
     async def story(world: World) -> None:
-        loop, slept_s = asyncio.get_running_loop(), 0.0
-        time = loop.time
-        monkeypatch.setattr(loop, "time", lambda: time() + slept_s)
+        loop = asyncio.get_running_loop()
+        assert isinstance(loop, VirtualLoop)
         call, other = (world.send(path, deadline_ms=10_000) for path in ("/a", "/b"))
         await turns()
-        slept_s = 60.0
+        loop.now_s += 60
         await turns()
         world.peer.answer(world.peer.requests[0])
         assert await call == EMPTY
         assert not other.done()
-        # The call gets its full timeout again, and no more.
-        slept_s += 10.0
         with pytest.raises(DeadlineExceeded):
             await other
+        assert loop.now_s == 70, "the call gets its full timeout again, and no more"
 
     run(story)
 
